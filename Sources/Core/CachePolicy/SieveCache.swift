@@ -26,7 +26,7 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     package var capacityBytes: Int {
         didSet {
             invariant(self.capacityBytes >= 0, "the capacity must not be negative")
-            while self.sizeBytes > self.capacityBytes { self.evictOne() }
+            while self.sizeBytes > self.capacityBytes { self.evict() }
         }
     }
     /// The current total size of the entries.
@@ -68,7 +68,7 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     package mutating func insert(_ value: Value, for key: Key, sizeBytes: Int) {
         self.remove(key)
         guard sizeBytes <= self.capacityBytes else { return }
-        while self.sizeBytes + sizeBytes > self.capacityBytes { self.evictOne() }
+        while self.sizeBytes + sizeBytes > self.capacityBytes { self.evict() }
         let entry = Entry(
             key: key, value: value, sizeBytes: sizeBytes, isVisited: false, newer: -1,
             older: self.newest)
@@ -92,16 +92,19 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         self.unlink(index)
     }
 
-    private mutating func evictOne() {
+    /// Evicts one entry and returns its value, or `nil` if the cache is empty.
+    @discardableResult
+    package mutating func evict() -> Value? {
         var index = self.hand >= 0 ? self.hand : self.oldest
         while index >= 0, self.entries[index]?.isVisited == true {
             self.entries[index]?.isVisited = false
             let next = self.entries[index]?.newer ?? -1
             index = next >= 0 ? next : self.oldest
         }
-        invariant(index >= 0, "a non-empty cache must have an entry to evict")
+        guard index >= 0 else { return nil }
         self.hand = index
-        self.unlink(index)
+        defer { self.unlink(index) }
+        return self.entries[index]?.value
     }
 
     private mutating func unlink(_ index: Int) {

@@ -105,7 +105,7 @@ package final class EdgeNode: Sendable {
             crossOrigin: CrossOriginGate(buckets: access.buckets),
             limits: self.limits, metrics: EdgeMetrics(registry), logger: self.logger,
             requestTimeout: settings.requestTimeout)
-        let isLowOnMemory = { @Sendable in access.readBudget.isLowOnMemory }
+        let isLowOnMemory = { @Sendable in access.blocks.budget.isLowOnMemory }
         self.plain = HTTPServer(
             environment, settings: settings.http, responder: router, isLowOnMemory: isLowOnMemory)
         self.secure = https.map { security in

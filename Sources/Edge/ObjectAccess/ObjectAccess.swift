@@ -25,8 +25,7 @@ package final class ObjectAccess: Sendable {
     let currentObjects: CurrentObjects
     package let driveWatchers: DriveWatchers
     let chunkReader: ChunkReader
-    let cache: BlockCache
-    package let readBudget: ReadBudget
+    package let blocks: BlockReader
     /// Whether operations on a drive act as its owner instead of `caller`.
     private let isForOwners: Bool
     /// The caller, or `nil` for one who cannot have permissions in drives.
@@ -34,16 +33,16 @@ package final class ObjectAccess: Sendable {
 
     package init(
         _ settings: ObjectAccessSettings, environment: any Environment, cluster: ClusterClient,
-        registry: MetricsRegistry = MetricsRegistry()
+        registry: MetricsRegistry = MetricsRegistry(), logger: Logger = .silent
     ) {
         self.counters = ObjectAccessCounters(registry)
         self.environment = environment
         self.metadata = Metadata(cluster: cluster)
         self.chunkReader = ChunkReader(
             environment: environment, cluster: cluster, counters: self.counters.stores)
-        self.cache = BlockCache(capacityBytes: settings.cacheBytes, counters: self.counters.reads)
-        self.readBudget = ReadBudget(
-            totalBytes: settings.readBudgetBytes, cache: self.cache, counters: self.counters.reads)
+        self.blocks = BlockReader(
+            settings, environment: environment, registry: registry, logger: logger,
+            timeout: cluster.settings.callTimeout)
         self.buckets = Buckets(settings, environment: environment, metadata: self.metadata)
         self.bodies = BodyWriter(
             settings, environment: environment, buckets: self.buckets,
@@ -81,8 +80,7 @@ package final class ObjectAccess: Sendable {
         self.currentObjects = access.currentObjects
         self.driveWatchers = access.driveWatchers
         self.chunkReader = access.chunkReader
-        self.cache = access.cache
-        self.readBudget = access.readBudget
+        self.blocks = access.blocks
         self.isForOwners = isForOwners
         self.caller = caller
     }
@@ -165,6 +163,7 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     package var intakeTimeout: Duration = .seconds(30)
     /// The size of the block cache. It shrinks by the bytes that readers hold.
     package var cacheBytes = 128 << 20
+    package var diskCache = DiskCacheSettings()
     /// The size of the cache for heads, inline objects and missing keys.
     package var headCacheBytes = 32 << 20
     /// The maximum staleness of `ReadAge.bounded` reads, which serve links. An edge that has not

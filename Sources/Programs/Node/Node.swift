@@ -66,7 +66,7 @@ package final class Node: Sendable {
         let cluster = startup.makeClusterClient(peers)
         let access = ObjectAccess(
             startup.options.access, environment: startup.environment, cluster: cluster,
-            registry: startup.registry)
+            registry: startup.registry, logger: startup.logger)
         let meta = try await startup.openMeta(peers: peers, cluster)
         if let meta {
             cluster.use(meta)

@@ -64,6 +64,39 @@ package struct NodeSetting: Sendable {
         }
     }
 
+    /// A size with a binary unit, for what may be too large to state in MiB.
+    static func size(_ name: String, _ path: Path<Int>, _ help: String) -> Self {
+        let units = [("T", 40), ("G", 30), ("M", 20)]
+        let range = "a number with M, G or T"
+        return Self(
+            name, "SIZE", range, path, help,
+            format: { bytes in
+                let (unit, shift) = units.first { bytes % (1 << $0.1) == 0 } ?? ("M", 20)
+                return "\(bytes >> shift)\(unit)"
+            }
+        ) { sources throws(SettingsError) in
+            guard let found = sources.find(name) else { return nil }
+            if found.value == "0" { return 0 }
+            let digits = found.value.prefix { $0.isASCII && $0.isNumber }
+            let unit = found.value.dropFirst(digits.count)
+            guard let count = Int(digits), count < 1 << 22,
+                let (_, shift) = units.first(where: { unit == $0.0 || unit == $0.0 + "iB" })
+            else { throw .malformed(found.origin, value: found.value, expected: range) }
+            return count << shift
+        }
+    }
+
+    static func directory(_ name: String, _ path: Path<String?>, _ help: String) -> Self {
+        Self(name, "DIR", "a directory", path, help, format: { $0 ?? "none" }) {
+            sources throws(SettingsError) -> String?? in
+            guard let found = sources.find(name), found.value != "none" else { return .none }
+            guard !found.value.isEmpty else {
+                throw .malformed(found.origin, value: found.value, expected: "a directory")
+            }
+            return found.value
+        }
+    }
+
     /// - Parameter range: The valid durations, in seconds.
     static func duration(
         _ name: String, _ range: ClosedRange<Int64>, _ path: Path<Duration>, _ help: String

@@ -26,7 +26,7 @@ extension NodeSettingGroup {
         precedence. The systemd unit reads variables from `/etc/default/holdfast`. Restart the node
         to apply a change.
 
-        Sizes are in MiB. A duration is a whole number with a unit: `90s`, `15m`, `6h` or `7d`.
+        Sizes are binary: `1G` is 1024 MiB. A duration has a unit: `90s`, `15m`, `6h` or `7d`.
 
         """ + Self.all.map(\.referenceSection).joined()
     }

@@ -15,7 +15,9 @@ package struct NodeSettingGroup: Sendable {
     package let title: String
     let settings: [NodeSetting]
 
-    package static let all: [Self] = [.general, .edge, .proxy, .storage, .garbageCollection]
+    package static let all: [Self] = [
+        .general, .edge, .diskCache, .proxy, .storage, .garbageCollection,
+    ]
 
     /// Ranges of durations, in seconds. The lower bounds are only sensible for test clusters.
     private static let upToAYear: ClosedRange<Int64> = 1...365 * 86_400
@@ -64,6 +66,19 @@ package struct NodeSettingGroup: Sendable {
             .toggle(
                 "compression", \.access.isCompressing,
                 "Compress new data if a sample compresses well. Old data stays readable."),
+        ])
+
+    private static let diskCache = Self(
+        topic: "node-cache", title: "Disk cache",
+        settings: [
+            .directory(
+                "cache-dir", \.access.diskCache.directory,
+                "Where to cache encrypted blocks. Its contents may be deleted at any time. Without "
+                    + "it, a cache node uses cache/ in its data directory, and an edge has no "
+                    + "disk cache."),
+            .size(
+                "cache-size", \.access.diskCache.capacityBytes,
+                "The disk cache's size limit; 0 turns it off. It shrinks if the disk fills."),
         ])
 
     private static let proxy = Self(

@@ -25,6 +25,7 @@ struct NodeCommand {
 
             Each option has an environment variable, such as HOLDFAST_THREADS. See also:
               holdfast help node-edge        caches and client limits
+              holdfast help node-cache       the disk cache
               holdfast help node-proxy       reverse proxies
               holdfast help node-storage     disk space, Raft logs and repair
               holdfast help node-gc          garbage collection

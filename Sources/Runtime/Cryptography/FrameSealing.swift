@@ -25,11 +25,18 @@ package struct FrameSealing: Sendable {
     private let key: SymmetricKey
 
     package init(bucketKey: SymmetricKey, chunk: ChunkName) {
+        self.init(chunkKey: Self.key(of: chunk, bucketKey: bucketKey))
+    }
+
+    package init(chunkKey: SymmetricKey) { self.key = chunkKey }
+
+    /// Derives a chunk's key, which reveals nothing about other chunks.
+    package static func key(of chunk: ChunkName, bucketKey: SymmetricKey) -> SymmetricKey {
         var info = ByteWriter()
         info.writeRaw(Self.label)
         info.write(chunk.incarnation)
         info.write(chunk.counter)
-        self.key = bucketKey.derived(for: info.bytes)
+        return bucketKey.derived(for: info.bytes)
     }
 
     /// Encrypts a frame into `output`, which may start at the same address, and returns the

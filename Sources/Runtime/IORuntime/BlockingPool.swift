@@ -101,6 +101,7 @@ extension BlockingLane {
     var name: String {
         switch self {
         case .disk: "disk"
+        case .cache: "cache"
         case .metadata: "metadata"
         case .scan: "scan"
         case .log: "log"
@@ -110,7 +111,7 @@ extension BlockingLane {
 
     var threadCount: Int {
         switch self {
-        case .disk: Self.diskThreads
+        case .disk, .cache: Self.diskThreads
         case .metadata: Self.metadataThreads
         case .scan: Self.scanThreads
         case .log: Self.logThreads

@@ -101,68 +101,11 @@ extension ByteBudget {
         _ sizeBytes: Int, on loop: any EventLoop, by deadline: Instant
     ) async -> Ticket? {
         let ticket = self.newTicket()
-        let outcome = GrantOutcome()
-        self.claim(sizeBytes, as: ticket) { outcome.decide(isGranted: true) }
-        if outcome.isGranted == true { return ticket }
-
-        let timer = loop.spawn {
-            do { try await loop.sleep(for: deadline - loop.now) } catch { return }
-            outcome.decide(isGranted: false)
-        }
-        let isGranted = await withTaskCancellationHandler {
-            await outcome.decided()
-        } onCancel: {
-            outcome.decide(isGranted: false)
-        }
-        timer.cancel()
-        if isGranted { return ticket }
+        let grant = OneShot<Ticket>()
+        self.claim(sizeBytes, as: ticket) { grant.send(ticket) }
+        if let granted = await grant.receive(on: loop, by: deadline) { return granted }
         // The claim may have been granted just after the deadline.
         self.release(ticket)
         return nil
-    }
-}
-
-/// The outcome of a wait for bytes. The first decision wins.
-private final class GrantOutcome: Sendable {
-    private enum State {
-        case open
-        case awaited(UnsafeContinuation<Bool, Never>)
-        case decided(isGranted: Bool)
-    }
-
-    private let state = Mutex(State.open)
-
-    /// The decision, or `nil` if there is none yet.
-    var isGranted: Bool? {
-        self.state.withLock { state in
-            guard case .decided(let isGranted) = state else { return nil }
-            return isGranted
-        }
-    }
-
-    func decide(isGranted: Bool) {
-        let waiter = self.state.withLock { state -> UnsafeContinuation<Bool, Never>? in
-            switch state {
-            case .decided: return nil
-            case .open:
-                state = .decided(isGranted: isGranted)
-                return nil
-            case .awaited(let waiter):
-                state = .decided(isGranted: isGranted)
-                return waiter
-            }
-        }
-        waiter?.resume(returning: isGranted)
-    }
-
-    func decided() async -> Bool {
-        await withUnsafeContinuation { continuation in
-            let decided = self.state.withLock { state -> Bool? in
-                if case .decided(let isGranted) = state { return isGranted }
-                state = .awaited(continuation)
-                return nil
-            }
-            if let decided { continuation.resume(returning: decided) }
-        }
     }
 }

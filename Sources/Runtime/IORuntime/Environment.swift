@@ -70,6 +70,8 @@ package typealias FatalExit = @Sendable (_ status: Int32, _ reason: String) asyn
 package enum BlockingLane: Sendable, CaseIterable {
     /// I/O on files and chunks.
     case disk
+    /// I/O on the disk cache, whose device may hang without harm to anything else.
+    case cache
     /// I/O on metadata, which must not queue behind chunks on a slow disk.
     case metadata
     /// Queries that scan many rows. However slow they are, they must not delay applying the log.

@@ -14,6 +14,7 @@ package final class RealEnvironment: Environment {
 
     private let epollLoops: [EpollLoop]
     private let disk: BlockingPool
+    private let cache: BlockingPool
     private let metadata: BlockingPool
     private let scan: BlockingPool
     private let raftLog: BlockingPool
@@ -31,6 +32,7 @@ package final class RealEnvironment: Environment {
         _ = holdfast_ignore_signal(SIGPIPE)
         self.epollLoops = (0..<loopCount).map { EpollLoop(name: "loop-\($0)") }
         self.disk = BlockingPool(lane: .disk)
+        self.cache = BlockingPool(lane: .cache)
         self.metadata = BlockingPool(lane: .metadata)
         self.scan = BlockingPool(lane: .scan)
         self.raftLog = BlockingPool(lane: .log)
@@ -42,7 +44,8 @@ package final class RealEnvironment: Environment {
     package func stop() {
         for loop in self.epollLoops { loop.stop() }
         for pool in [
-            self.disk, self.metadata, self.scan, self.raftLog, self.compute, self.resolver,
+            self.disk, self.cache, self.metadata, self.scan, self.raftLog, self.compute,
+            self.resolver,
         ] {
             pool.stop()
         }
@@ -69,6 +72,7 @@ package final class RealEnvironment: Environment {
     ) async -> Value {
         switch lane {
         case .disk: await self.disk.run(work)
+        case .cache: await self.cache.run(work)
         case .metadata: await self.metadata.run(work)
         case .scan: await self.scan.run(work)
         case .log: await self.raftLog.run(work)

@@ -2,7 +2,6 @@ import Catalog
 import CatalogNames
 import ChunkProtocol
 import ClusterClient
-import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -169,7 +168,7 @@ struct FrameReadTests {
                 #expect(part.count == (number == 0 ? 1 << 20 : Self.frame))
                 stalled.append(reader)
             }
-            #expect(world.access.readBudget.heldBytes == 3 << 20)
+            #expect(world.access.blocks.budget.heldBytes == 3 << 20)
             // One more reader has to wait, and times out.
             let late = try await Self.reader(world)
             let began = world.loop.now
@@ -188,7 +187,7 @@ struct FrameReadTests {
             let isSame = bytes == Array(body[Self.frame...])
             #expect(isSame)
             stalled = []
-            #expect(world.access.readBudget.heldBytes == 0)
+            #expect(world.access.blocks.budget.heldBytes == 0)
         }
     }
 
@@ -214,7 +213,7 @@ struct FrameReadTests {
                 #expect(world.loop.now - began < .milliseconds(10))
             }
             stalled = []
-            #expect(world.access.readBudget.heldBytes == 0)
+            #expect(world.access.blocks.budget.heldBytes == 0)
         }
     }
 
@@ -259,51 +258,5 @@ struct FrameReadTests {
         try await world.access.read(
             try AccessWorld.key(key), in: try AccessWorld.bucket, on: world.loop,
             deadline: world.loop.now + .seconds(20))
-    }
-
-    // MARK: Pages of chunks
-
-    /// Returns a version's chunks one at a time.
-    private struct PagedChunks: ChunkSource {
-        let chunks: [ChunkReference]
-
-        func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun {
-            var start: UInt64 = 0
-            for chunk in self.chunks {
-                let end = start + UInt64(chunk.plainLength)
-                if position < end { return ChunkRun(start: start, chunks: [chunk]) }
-                start = end
-            }
-            return ChunkRun(start: start, chunks: [])
-        }
-    }
-
-    @Test func `chunks can be listed one page at a time`() throws {
-        let world = try AccessWorld()
-        let body = someBytes(5 * AccessWorld.chunkBytes + 7)
-        world.run {
-            _ = try await world.put("k", body)
-            let head = try await world.access.head(
-                try AccessWorld.key("k"), in: try AccessWorld.bucket,
-                deadline: world.loop.now + .seconds(20))
-            let commit = try #require(world.cluster.commits.last)
-            guard case .chunks(let chunks) = commit.content.manifest else {
-                Issue.record("a large body is in chunks")
-                return
-            }
-            let key = try #require(
-                SymmetricKey(
-                    bytes: FakeCluster.key(of: try AccessWorld.bucket)))
-            for range in [0..<body.count, 3 * AccessWorld.chunkBytes - 5..<body.count - 1] {
-                let reader = ObjectReader(
-                    head: head, source: PagedChunks(chunks: chunks), access: world.access,
-                    bucket: .init(name: try AccessWorld.bucket, key: key), loop: world.loop)
-                reader.restrict(to: UInt64(range.lowerBound)..<UInt64(range.upperBound))
-                var bytes: [UInt8] = []
-                while let part = try await reader.next() { bytes += part }
-                let isSame = bytes == Array(body[range])
-                #expect(isSame)
-            }
-        }
     }
 }

@@ -1,3 +1,5 @@
+import CachePolicy
+import Catalog
 import ChunkProtocol
 import Cryptography
 import IORuntime
@@ -9,7 +11,7 @@ import Telemetry
 import Testing
 
 struct BlockCacheTests {
-    private let key = BlockCache.Key(chunk: ChunkName(incarnation: 1, counter: 2), block: 0)
+    private let key = BlockKey(chunk: ChunkName(incarnation: 1, counter: 2), block: 0)
 
     private func cache() -> BlockCache {
         BlockCache(capacityBytes: 1 << 20, counters: ReadCounters(MetricsRegistry()))
@@ -23,7 +25,7 @@ struct BlockCacheTests {
         for number in 0..<50 {
             simulator.spawn("\(number)") {
                 do throws(AccessError) {
-                    _ = try await cache.block(key) { () async throws(AccessError) -> [UInt8] in
+                    _ = try await cache.block(key) { () async throws(AccessError) -> CachedBlock in
                         seen.withLock { $0.fetches += 1 }
                         do { try await simulator.loop.sleep(for: .seconds(10)) } catch {}
                         throw .unreadable("no copy")
@@ -43,7 +45,7 @@ struct BlockCacheTests {
         simulator.spawn("scenario") {
             let first = simulator.loop.spawn {
                 do throws(AccessError) {
-                    _ = try await cache.block(key) { () async throws(AccessError) -> [UInt8] in
+                    _ = try await cache.block(key) { () async throws(AccessError) -> CachedBlock in
                         do { try await simulator.loop.sleep(for: .seconds(10)) } catch {}
                         throw .unavailable("given up")
                     }
@@ -54,9 +56,9 @@ struct BlockCacheTests {
             simulator.spawn("second") {
                 do throws(AccessError) {
                     let block = try await cache.block(key) {
-                        () async throws(AccessError) -> [UInt8] in [7]
+                        () async throws(AccessError) in CachedBlock([7], sealed: nil, from: nil)
                     }
-                    read.withLock { $0 = block }
+                    read.withLock { $0 = block.plain }
                 } catch { Issue.record(error) }
             }
             do { try await simulator.loop.sleep(for: .seconds(1)) } catch {}
@@ -142,9 +144,13 @@ extension SealedChunk {
         _ sealed: [UInt8], lengths: [UInt32], frames: Range<Int>, of layout: SealedLayout,
         name: ChunkName, bucketKey: SymmetricKey
     ) throws(ChunkError) -> [UInt8] {
-        var assembly = FrameAssembly(frames, of: layout, name: name, bucketKey: bucketKey)
+        let chunk = ChunkReference(
+            name: name, plainLength: UInt32(layout.plainBytes), sealedLength: 0)
+        let key = FrameSealing.key(of: name, bucketKey: bucketKey)
+        guard let request = FrameRequest(frames, of: chunk, key: key) else { throw .missing(name) }
+        var assembly = FrameAssembly(request)
         let bad = assembly.take(frames, lengths: lengths.map { Int($0) }, body: [sealed])
         if let first = bad.first { throw first.error }
-        return assembly.finish()
+        return assembly.finish().plain
     }
 }

@@ -76,6 +76,13 @@ import Testing
         #expect(!options.access.isCompressing)
     }
 
+    @Test(arguments: [("0", 0), ("512M", 512 << 20), ("3GiB", 3 << 30), ("2T", 2 << 40)])
+    func `disk cache settings reach their properties`(size: String, bytes: Int) throws {
+        let settings = try self.options("--cache-dir /ssd --cache-size \(size)").access.diskCache
+        #expect(settings.directory == "/ssd")
+        #expect(settings.capacityBytes == bytes)
+    }
+
     @Test func `proxy settings reach their properties`() throws {
         let edge = try self.options(
             "--public-url HTTPS://Files.Example.com:443/ --trusted-proxies 10.0.0.0/8,::1"
@@ -126,7 +133,7 @@ import Testing
         "--domains 192.0.2.1", "--metadata-cache-mib 0", "--link-staleness 1s",
         "--link-staleness 2m", "--raft-retention-entries 999", "--raft-retention-mib 0",
         "--snapshot-rate-mib -1", "--snapshot-rate-mib fast", "--invalidation-log-entries 1023",
-        "--deletion-grace 366d", "--audit-interval 8d",
+        "--deletion-grace 366d", "--audit-interval 8d", "--cache-size 10", "--cache-size -1G",
         "--public-url files.example.com", "--public-url https://example.com/files",
         "--public-url https://ada@example.com", "--public-url https://example.com:0",
         "--public-url ftp://example.com", "--public-url https://", "--trusted-proxies 10.0.0.1/8",

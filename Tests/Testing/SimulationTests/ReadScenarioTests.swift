@@ -114,7 +114,7 @@ struct ReadScenarioTests {
                         _ = try await reader.next()
                         stalled.append(reader)
                     }
-                    let heldBytes = access.readBudget.heldBytes
+                    let heldBytes = access.blocks.budget.heldBytes
                     let reader = try await access.read(
                         key, in: bucket, on: loop, deadline: loop.now + .seconds(20))
                     var found: [UInt8] = []
@@ -126,7 +126,7 @@ struct ReadScenarioTests {
                 } catch { return .failure(error) }
             }
             #expect(try #require(heldBytes).get() <= 96 << 20)
-            #expect(access.readBudget.heldBytes == 0)
+            #expect(access.blocks.budget.heldBytes == 0)
             #expect(access.counters.reads.partsThrottled.value > 900)
         }
     }

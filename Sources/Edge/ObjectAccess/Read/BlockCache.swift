@@ -1,4 +1,5 @@
 import CachePolicy
+import ChunkProtocol
 import Primitives
 import Synchronization
 import Telemetry
@@ -12,33 +13,31 @@ import Telemetry
 package final class BlockCache: Sendable {
     /// The plaintext size of a block: 16 frames.
     package static let blockBytes = 1 << 20
+    package static let framesPerBlock = BlockCache.blockBytes / SealedLayout.frameBytes
 
-    package struct Key: Hashable, Sendable {
-        package let chunk: ChunkName
-        /// The index of the block within its chunk.
-        package let block: Int
-
-        package init(chunk: ChunkName, block: Int) {
-            self.chunk = chunk
-            self.block = block
-        }
-    }
-
-    private typealias Outcome = Result<[UInt8], AccessError>
+    private typealias Outcome = Result<CachedBlock, AccessError>
     /// Receives `nil` if the fetch was cancelled. One of the waiters then fetches.
     private typealias Waiter = UnsafeContinuation<Outcome?, Never>
 
     private struct State {
-        var blocks: SieveCache<Key, [UInt8]>
+        var blocks: SieveCache<BlockKey, CachedBlock>
         var heldByReaders = 0
         /// The fetches in progress, with the readers that are waiting for them.
-        var fetching: [Key: [Waiter]] = [:]
+        var fetching: [BlockKey: [Waiter]] = [:]
         /// The blocks that were recently read in part.
-        var touched = SieveCache<Key, Void>(capacityBytes: BlockCache.maxTouched)
+        var touched = SieveCache<BlockKey, Void>(capacityBytes: BlockCache.maxTouched)
+
+        /// - Parameter isExpected: Whether a reader will come for the block. It then starts as
+        ///   visited, or the next insertion could evict it.
+        mutating func insert(_ block: CachedBlock, for key: BlockKey, isExpected: Bool) {
+            self.blocks.insert(
+                block, for: key, sizeBytes: block.sizeBytes + BlockCache.overheadBytes)
+            if isExpected { _ = self.blocks.value(for: key) }
+        }
     }
 
     private enum Found {
-        case block([UInt8])
+        case block(CachedBlock)
         case fetch
         case wait
     }
@@ -84,18 +83,15 @@ package final class BlockCache: Sendable {
     ///
     /// - Throws: The error of whichever fetch was used.
     package func block(
-        _ key: Key, fetch: () async throws(AccessError) -> [UInt8]
-    ) async throws(AccessError) -> [UInt8] {
+        _ key: BlockKey, fetch: () async throws(AccessError) -> CachedBlock
+    ) async throws(AccessError) -> CachedBlock {
         while true {
             switch self.find(key) {
-            case .block(let block):
-                self.counters.blockHits.add()
-                return block
+            case .block(let block): return block
             case .wait:
                 self.counters.blocksCoalesced.add()
                 if let outcome = await self.wait(for: key) { return try outcome.get() }
             case .fetch:
-                self.counters.blockMisses.add()
                 do throws(AccessError) {
                     let block = try await fetch()
                     self.finish(key, .success(block))
@@ -109,15 +105,31 @@ package final class BlockCache: Sendable {
     }
 
     /// Returns the block if it is cached.
-    func cachedBlock(_ key: Key) -> [UInt8]? {
-        guard let block = self.state.withLock({ $0.blocks.value(for: key) }) else { return nil }
-        self.counters.blockHits.add()
-        return block
+    func cachedBlock(_ key: BlockKey) -> CachedBlock? {
+        self.state.withLock { $0.blocks.value(for: key) }
+    }
+
+    func contains(_ key: BlockKey) -> Bool { self.state.withLock { $0.blocks.contains(key) } }
+
+    /// Adds or replaces a block that is about to be read.
+    func insert(_ block: CachedBlock, for key: BlockKey) {
+        self.state.withLock { $0.insert(block, for: key, isExpected: true) }
+    }
+
+    func remove(_ key: BlockKey) { self.state.withLock { $0.blocks.remove(key) } }
+
+    func removeAll() {
+        self.state.withLock { $0.blocks = SieveCache(capacityBytes: $0.blocks.capacityBytes) }
+    }
+
+    func describe(in status: inout BlockCacheStatus) {
+        status.memory.capacityBytes = UInt64(self.capacityBytes)
+        status.memory.usedBytes = UInt64(self.state.withLock { $0.blocks.sizeBytes })
     }
 
     /// Returns whether a partial read should fetch the whole block, because the block is cached, is
     /// being fetched, or was read in part before.
-    func shouldFetchWhole(_ key: Key) -> Bool {
+    func shouldFetchWhole(_ key: BlockKey) -> Bool {
         self.state.withLock { state in
             if state.blocks.contains(key) || state.fetching[key] != nil { return true }
             if state.touched.value(for: key) != nil {
@@ -133,7 +145,7 @@ package final class BlockCache: Sendable {
     /// Fetches a block that will be needed soon, unless it is cached or being fetched. Readers that
     /// need it in the meantime join this fetch.
     package func prefetch(
-        _ key: Key, fetch: () async throws(AccessError) -> [UInt8]
+        _ key: BlockKey, fetch: () async throws(AccessError) -> CachedBlock
     ) async {
         let isWanted = self.state.withLock { state in
             guard !state.blocks.contains(key), state.fetching[key] == nil else { return false }
@@ -141,10 +153,9 @@ package final class BlockCache: Sendable {
             return true
         }
         guard isWanted else { return }
-        self.counters.blockMisses.add()
         do throws(AccessError) {
             let block = try await fetch()
-            self.finish(key, .success(block))
+            self.finish(key, .success(block), isExpected: true)
         } catch {
             self.finish(key, Self.outcome(of: error))
         }
@@ -157,7 +168,7 @@ package final class BlockCache: Sendable {
         Task.isCancelled ? nil : .failure(error)
     }
 
-    private func find(_ key: Key) -> Found {
+    private func find(_ key: BlockKey) -> Found {
         self.state.withLock { state in
             if let block = state.blocks.value(for: key) { return .block(block) }
             if state.fetching[key] != nil { return .wait }
@@ -166,7 +177,7 @@ package final class BlockCache: Sendable {
         }
     }
 
-    private func wait(for key: Key) async -> Outcome? {
+    private func wait(for key: BlockKey) async -> Outcome? {
         await withUnsafeContinuation { (waiter: Waiter) in
             let isOver = self.state.withLock { state -> Outcome?? in
                 if state.fetching[key] != nil {
@@ -179,11 +190,10 @@ package final class BlockCache: Sendable {
         }
     }
 
-    private func finish(_ key: Key, _ outcome: Outcome?) {
+    private func finish(_ key: BlockKey, _ outcome: Outcome?, isExpected: Bool = false) {
         let waiters = self.state.withLock { state -> [Waiter] in
             if case .success(let block) = outcome {
-                state.blocks.insert(
-                    block, for: key, sizeBytes: block.count + Self.overheadBytes)
+                state.insert(block, for: key, isExpected: isExpected)
             }
             return state.fetching.removeValue(forKey: key) ?? []
         }

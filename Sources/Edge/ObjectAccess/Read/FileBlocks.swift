@@ -1,3 +1,4 @@
+import CachePolicy
 import Catalog
 import Cryptography
 import IORuntime
@@ -69,13 +70,12 @@ package final class FileBlocks {
 
     private func chunk(startingAt position: UInt64) async throws(AccessError) -> ChunkReference? {
         var location = self.cursor?.location(at: position)
-        if location == nil {
-            let deadline = self.reader.access.callDeadline
-            self.cursor = BlockCursor(
-                try await self.reader.source.run(at: position, deadline: deadline))
+        if location == nil, case .chunks(let source) = self.reader.content {
+            let deadline = self.reader.blocks.deadline
+            self.cursor = BlockCursor(try await source.run(at: position, deadline: deadline))
             location = self.cursor?.location(at: position)
         }
-        guard let location, location.block == 0, location.range.lowerBound == position else {
+        guard let location, location.key.block == 0, location.range.lowerBound == position else {
             return nil
         }
         return location.chunk
@@ -144,7 +144,7 @@ package final class FileBlocks {
         var hasher = PieceHasher(pieceBytes: pieceBytes)
         while let bytes = try await self.reader.next() {
             let (before, isLast) = (hasher, self.reader.remainingBytes == 0)
-            let (after, pieces) = await self.reader.access.environment.blocking(.compute) {
+            let (after, pieces) = await self.reader.blocks.environment.blocking(.compute) {
                 () -> (PieceHasher, [Piece]) in
                 var hasher = before
                 let pieces = hasher.update(bytes, isLast: isLast)

@@ -1,5 +1,5 @@
+import Catalog
 import ChunkProtocol
-import Cryptography
 import Primitives
 
 /// Assembles the plaintext of consecutive frames from the responses of one or more stores. Accepts
@@ -9,13 +9,15 @@ package struct FrameAssembly {
     private var plain: [UInt8] = []
     /// Whether each frame has been received and authenticated. Empty until the first response.
     private var isVerified: [Bool] = []
+    /// The response that had all frames intact, which is the usual case and needs no copy.
+    private var whole: SealedFrames?
+    /// Otherwise a copy of each verified frame.
+    private var copies: [Int: [UInt8]] = [:]
 
-    package init(
-        _ frames: Range<Int>, of layout: SealedLayout, name: ChunkName, bucketKey: SymmetricKey
-    ) {
+    package init(_ request: FrameRequest) {
         self.targets = FrameTargets(
-            frames: frames, layout: layout, name: name,
-            codec: FrameCodec(chunk: name, bucketKey: bucketKey))
+            frames: request.frames, layout: request.layout, name: request.chunk.name,
+            codec: FrameCodec(chunkKey: request.key))
     }
 
     /// Decrypts one store's response, writing each frame to its position in the output.
@@ -51,15 +53,36 @@ package struct FrameAssembly {
         } else {
             self.plain.withUnsafeMutableBytes { bad = targets.fill($0, with: sent, &verified) }
         }
+        if self.isVerified.isEmpty, bad.isEmpty, asked == targets.frames {
+            self.whole = SealedFrames(lengths: lengths, body: body)
+        } else {
+            self.copyFrames(of: sent, verified)
+        }
         self.isVerified = verified
         return bad
     }
 
-    /// Returns the plaintext. Every frame must have been verified.
-    package consuming func finish() -> [UInt8] {
+    /// Keeps the frames that this response was the first to have intact.
+    private mutating func copyFrames(of sent: SentFrames, _ verified: [Bool]) {
+        var cursor = PieceCursor(sent.body)
+        for (frame, length) in zip(sent.frames, sent.lengths) where length > 0 {
+            let isNew =
+                verified[frame - self.targets.frames.lowerBound] && self.copies[frame] == nil
+            if let copy = cursor.withNext(length, { isNew ? Array($0) : nil }) {
+                self.copies[frame] = copy
+            }
+        }
+    }
+
+    /// Returns the frames. Every one must have been verified.
+    package consuming func finish() -> VerifiedFrames {
         invariant(
             self.isVerified.allSatisfy(\.self), "all frames are verified before they are returned")
-        return self.plain
+        if let whole = self.whole { return VerifiedFrames(plain: self.plain, sealed: whole) }
+        let copies = self.copies
+        let body = self.targets.frames.compactMap { copies[$0] }
+        return VerifiedFrames(
+            plain: self.plain, sealed: SealedFrames(lengths: body.map(\.count), body: body))
     }
 }
 

@@ -20,6 +20,8 @@ package struct FrameCodec: Sendable {
         self.sealing = FrameSealing(bucketKey: bucketKey, chunk: chunk)
     }
 
+    init(chunkKey: SymmetricKey) { self.sealing = FrameSealing(chunkKey: chunkKey) }
+
     /// Seals a frame into the start of `output` and returns the sealed size.
     ///
     /// - Parameters:

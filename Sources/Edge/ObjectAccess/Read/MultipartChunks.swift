@@ -1,4 +1,6 @@
 import Catalog
+import Cryptography
+import IORuntime
 import Primitives
 import Synchronization
 
@@ -9,23 +11,48 @@ import Synchronization
 /// deleted, and reads then fail.
 final class MultipartChunks: ChunkSource {
     private let metadata: Metadata
+    private let stores: ChunkReader
     private let bucket: BucketName
+    private let bucketKey: SymmetricKey
     private let manifest: ManifestID
-    private let parts: PartTable
+    let parts: PartTable
     /// The offset of this manifest in the object.
     private let start: UInt64
     /// The most recently read part that has a manifest of its own.
     private let inner = Mutex<(number: PartNumber, chunks: MultipartChunks)?>(nil)
 
     init(
-        _ manifest: ManifestID, _ parts: PartTable, in bucket: BucketName, startingAt start: UInt64,
-        metadata: Metadata
+        _ manifest: ManifestID, _ parts: PartTable, in bucket: BucketName, key: SymmetricKey,
+        startingAt start: UInt64, metadata: Metadata, stores: ChunkReader
     ) {
         self.manifest = manifest
         self.parts = parts
         self.bucket = bucket
         self.start = start
         self.metadata = metadata
+        self.bucketKey = key
+        self.stores = stores
+    }
+
+    func fetch(
+        _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> VerifiedFrames {
+        try await self.stores.read(request, in: self.bucket.slot, on: loop, deadline: deadline)
+    }
+
+    fileprivate func listParts(
+        from first: PartNumber, limit: Int, deadline: Instant
+    ) async throws(AccessError) -> [ListedPart] {
+        var parts: [ListedPart] = []
+        var next: PartNumber? = first
+        while let number = next, parts.count < limit {
+            let rows = try await self.metadata.parts(
+                of: self.manifest, in: self.bucket, from: number, deadline: deadline)
+            // The client may have omitted parts when it completed the upload.
+            parts += rows.filter { self.parts.part($0.number) != nil }.map { ListedPart($0) }
+            next = rows.last?.number.next
+        }
+        return Array(parts.prefix(limit))
     }
 
     func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun {
@@ -68,7 +95,7 @@ final class MultipartChunks: ChunkSource {
             guard let next = self.parts.part(at: extent.range.upperBound) else { break }
             extent = next
         }
-        return ChunkRun(start: self.start + first.start, chunks: chunks)
+        return ChunkRun(start: self.start + first.start, chunks: chunks, bucketKey: self.bucketKey)
     }
 
     private func open(
@@ -78,12 +105,35 @@ final class MultipartChunks: ChunkSource {
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(.parts(let parts)) where parts.sizeBytes == extent.sizeBytes:
             return MultipartChunks(
-                id, parts, in: self.bucket, startingAt: self.start + extent.start,
-                metadata: self.metadata)
+                id, parts, in: self.bucket, key: self.bucketKey,
+                startingAt: self.start + extent.start, metadata: self.metadata, stores: self.stores)
         case .absent, .noSuchBucket:
             throw .unreadable("part \(extent.number) of manifest \(self.manifest) was deleted")
         case .found: throw .broken("part \(extent.number) has a manifest of the wrong kind or size")
         }
+    }
+}
+
+extension ObjectReader {
+    private var multipart: MultipartChunks? {
+        guard case .chunks(let source) = self.content else { return nil }
+        return source as? MultipartChunks
+    }
+
+    /// The layout of the version's parts, or `nil` if it was not written in parts. Only an edge
+    /// knows it.
+    package var parts: PartTable? { self.multipart?.parts }
+
+    /// Returns the version's parts in ascending order, or none if it was not written in parts.
+    ///
+    /// - Parameters:
+    ///   - first: The lowest part number to return.
+    ///   - limit: The maximum number of parts to return.
+    /// - Throws: `AccessError` if the manifest can't be read.
+    package func listParts(
+        from first: PartNumber, limit: Int, deadline: Instant
+    ) async throws(AccessError) -> [ListedPart] {
+        try await self.multipart?.listParts(from: first, limit: limit, deadline: deadline) ?? []
     }
 }
 

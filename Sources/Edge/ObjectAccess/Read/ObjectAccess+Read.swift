@@ -91,9 +91,25 @@ extension ObjectAccess {
     ) async throws(AccessError) -> ObjectReader {
         guard case .present(let head, let content) = object else { throw .noSuchKey }
         let open = try await self.buckets.open(bucket, deadline: deadline, sealing: head.sealedFor)
-        return try ObjectReader(
-            head: head, content: content, access: self,
-            bucket: .init(name: bucket, key: open.key), loop: loop)
+        let opened: ReadableContent
+        switch content {
+        case .plain(let bytes): opened = .inline(bytes)
+        case .manifest(.chunks(let chunks)):
+            let run = ChunkRun(start: 0, chunks: chunks, bucketKey: open.key)
+            opened = .chunks(ListedChunks(run: run, bucket: bucket, stores: self.chunkReader))
+        case .manifest(.parts(let parts)):
+            guard parts.sizeBytes == head.size else {
+                throw .broken("version \(head.version) and its parts differ in size")
+            }
+            // The content may outlive the request, so it must not retain the request's lease.
+            opened = .chunks(
+                MultipartChunks(
+                    head.manifest, parts, in: bucket, key: open.key, startingAt: 0,
+                    metadata: Metadata(cluster: self.metadata.cluster), stores: self.chunkReader))
+        case .unknown, .manifest(.inline):
+            throw .broken("version \(head.version) was loaded without its manifest")
+        }
+        return ObjectReader(head: head, content: opened, blocks: self.blocks, loop: loop)
     }
 
     /// Returns the head of a key's current version, without a precomputed `HashedObject`.

@@ -11,6 +11,8 @@ struct ReadAhead: ~Copyable {
     static let slowPart = Duration.milliseconds(250)
     /// A wait this long means that the block should have been prefetched earlier.
     static let starvation = Duration.milliseconds(1)
+    /// A wait this long means that the line is full, so more requests would only risk timeouts.
+    static let congestion = Duration.seconds(2)
 
     private let initialBlocks: Int
     private let maxBlocks: Int
@@ -36,7 +38,7 @@ struct ReadAhead: ~Copyable {
     mutating func asked(at now: Instant) {
         guard let before = self.handedOutAt else { return }
         self.isSlow = now - before >= Self.slowPart
-        if self.isSlow { self.blocks = self.initialBlocks }
+        if self.isSlow { self.blocks = min(self.blocks, self.initialBlocks) }
     }
 
     mutating func handedOut(at now: Instant) { self.handedOutAt = now }
@@ -44,7 +46,9 @@ struct ReadAhead: ~Copyable {
     /// Records how long the reader waited for a block.
     mutating func waited(_ span: Duration, for range: Range<UInt64>) {
         let wasPrefetched = range.upperBound <= self.end
-        if wasPrefetched, span >= Self.starvation {
+        if span >= Self.congestion {
+            self.blocks /= 2
+        } else if wasPrefetched || self.blocks < self.initialBlocks, span >= Self.starvation {
             self.blocks = min(self.blocks + 1, self.maxBlocks)
         }
     }

@@ -131,15 +131,20 @@ package final class ReadBudget: Sendable {
     }
 }
 
-/// Memory reserved from the budget, released on deinit.
+/// Memory reserved from the budget, until `release` or deinit.
 final class ReadReservation: Sendable {
     private let budget: ReadBudget
-    let bytes: Int
+    private let bytes: Atomic<Int>
 
     fileprivate init(of budget: ReadBudget, _ bytes: Int) {
         self.budget = budget
-        self.bytes = bytes
+        self.bytes = Atomic(bytes)
     }
 
-    deinit { self.budget.release(self.bytes) }
+    func release() {
+        let bytes = self.bytes.exchange(0, ordering: .relaxed)
+        if bytes > 0 { self.budget.release(bytes) }
+    }
+
+    deinit { self.release() }
 }

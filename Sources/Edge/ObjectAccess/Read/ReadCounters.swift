@@ -1,9 +1,21 @@
 import Telemetry
 
-/// Metrics for reads and the block cache.
+/// Metrics for reads and the block caches.
 package struct ReadCounters: Sendable {
+    /// What readers got from one place.
+    struct Served: Sendable {
+        let parts: Counter
+        let bytes: Counter
+
+        var status: BlockCacheStatus.Tier {
+            BlockCacheStatus.Tier(hits: self.parts.value, hitBytes: self.bytes.value)
+        }
+    }
+
+    let memory: Served
+    let disk: Served
+    let source: Served
     package let bytesRead: Counter
-    package let blockHits: Counter
     package let blockMisses: Counter
     package let blocksCoalesced: Counter
     package let partsFetched: Counter
@@ -11,12 +23,27 @@ package struct ReadCounters: Sendable {
     package let readsStarved: Counter
 
     package init(_ registry: MetricsRegistry) {
+        func hits(_ tier: CacheTier) -> Served {
+            Served(
+                parts: registry.counter(
+                    "holdfast_cache_hits_total", ["tier": tier.rawValue],
+                    help: "Blocks, or parts of one, served from a cache tier."),
+                bytes: registry.counter(
+                    "holdfast_cache_hit_bytes_total", ["tier": tier.rawValue],
+                    help: "Bytes served from a cache tier."))
+        }
+        self.memory = hits(.memory)
+        self.disk = hits(.disk)
+        self.source = Served(
+            parts: registry.counter(
+                "holdfast_cache_misses_total",
+                help: "Blocks, or parts of one, served after fetching them."),
+            bytes: registry.counter(
+                "holdfast_cache_miss_bytes_total", help: "Bytes served after fetching them."))
         self.bytesRead = registry.counter(
             "holdfast_access_bytes_read_total", help: "Object bytes read.")
-        self.blockHits = registry.counter(
-            "holdfast_access_block_hits_total", help: "Blocks served from the cache.")
         self.blockMisses = registry.counter(
-            "holdfast_access_block_misses_total", help: "Blocks fetched from stores.")
+            "holdfast_access_block_misses_total", help: "Whole blocks fetched.")
         self.blocksCoalesced = registry.counter(
             "holdfast_access_blocks_coalesced_total",
             help: "Block reads that joined a fetch in progress.")
@@ -29,5 +56,17 @@ package struct ReadCounters: Sendable {
         self.readsStarved = registry.counter(
             "holdfast_access_reads_starved_total",
             help: "Reads that timed out waiting for memory.")
+    }
+
+    /// Counts a part that came from a tier, or from its source if `tier` is `nil`.
+    func count(_ sizeBytes: Int, from tier: CacheTier?) {
+        let served =
+            switch tier {
+            case .memory: self.memory
+            case .disk: self.disk
+            case nil: self.source
+            }
+        served.parts.add()
+        served.bytes.add(UInt64(sizeBytes))
     }
 }

@@ -1,7 +1,6 @@
 import Catalog
 import ChunkProtocol
 import ClusterClient
-import Cryptography
 import IORuntime
 import PeerTransport
 import Placement
@@ -12,15 +11,6 @@ import Wire
 
 /// Fetches frames from stores. This is the I/O shell of the `ChunkRead` state machine.
 final class ChunkReader: Sendable {
-    /// The frames to read from a chunk, and the key that decrypts them.
-    struct Request: Sendable {
-        let frames: Range<Int>
-        let chunk: ChunkReference
-        /// The slot of the chunk's bucket.
-        let slot: Slot
-        let bucketKey: SymmetricKey
-    }
-
     private let environment: any Environment
     private let cluster: ClusterClient
     private let badCopies: BadCopyReporter
@@ -49,26 +39,28 @@ final class ChunkReader: Sendable {
 
     /// Reads and authenticates consecutive frames, each from the first copy that responds. Tries
     /// the chunk's homes and the manifest's holders first, and then the holders in the chunk's row.
+    ///
+    /// - Parameter slot: The slot of the chunk's bucket.
     func read(
-        _ wanted: Request, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> [UInt8] {
+        _ wanted: FrameRequest, in slot: Slot, on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> VerifiedFrames {
+        let key = ChunkKey(slot: slot, name: wanted.chunk.name)
         let copies = self.rankedCopies(of: wanted.chunk)
         do throws(AccessError) {
-            return try await self.read(wanted, from: copies, on: loop, deadline: deadline)
+            return try await self.read(wanted, key, from: copies, on: loop, deadline: deadline)
         } catch {
             guard case .unreadable = error else { throw error }
-            let others = await self.holders(of: wanted, deadline: deadline)
+            let others = await self.holders(of: key, deadline: deadline)
                 .filter { !copies.contains($0) }
             guard !others.isEmpty else { throw error }
             self.counters.chunksFoundByRow.add()
             return try await self.read(
-                wanted, from: self.ranked(others) + copies, on: loop, deadline: deadline)
+                wanted, key, from: self.ranked(others) + copies, on: loop, deadline: deadline)
         }
     }
 
     /// Returns the holders in the chunk's row, or none if metadata is unavailable.
-    private func holders(of wanted: Request, deadline: Instant) async -> [NodeID] {
-        let key = ChunkKey(slot: wanted.slot, name: wanted.chunk.name)
+    private func holders(of key: ChunkKey, deadline: Instant) async -> [NodeID] {
         do throws(ClusterError) {
             guard case .present(let row) = try await self.cluster.state(of: key, deadline: deadline)
             else { return [] }
@@ -77,15 +69,12 @@ final class ChunkReader: Sendable {
     }
 
     private func read(
-        _ wanted: Request, from copies: [NodeID], on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> [UInt8] {
+        _ wanted: FrameRequest, _ key: ChunkKey, from copies: [NodeID], on loop: any EventLoop,
+        deadline: Instant
+    ) async throws(AccessError) -> VerifiedFrames {
         let chunk = wanted.chunk
-        guard let layout = SealedLayout(plainBytes: Int(chunk.plainLength)),
-            !wanted.frames.isEmpty, wanted.frames.upperBound <= layout.frameCount
-        else { throw .broken("chunk \(chunk.name) has no frames \(wanted.frames)") }
         var read = ChunkRead(wanted.frames, copies: copies)
-        var assembly = FrameAssembly(
-            wanted.frames, of: layout, name: chunk.name, bucketKey: wanted.bucketKey)
+        var assembly = FrameAssembly(wanted)
         /// Each request to a store, with the time it was sent.
         var asked: [(ask: ChunkRead.Request, at: Instant)] = []
         self.hedges.withLock { $0.readBegan() }
@@ -133,7 +122,7 @@ final class ChunkReader: Sendable {
             }
             group.cancelAll()
         }
-        self.report(read.badCopies, of: ChunkKey(slot: wanted.slot, name: chunk.name), on: loop)
+        self.report(read.badCopies, of: key, on: loop)
         try self.conclude(read, of: chunk.name, asked)
         return assembly.finish()
     }

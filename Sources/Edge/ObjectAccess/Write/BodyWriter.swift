@@ -1,6 +1,7 @@
 import Catalog
 import ChunkProtocol
 import ClusterClient
+import Cryptography
 import IORuntime
 import Placement
 import Primitives
@@ -137,19 +138,18 @@ package struct BodyWriter: Sendable {
         _ chunk: StoredChunk, of bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> StoredChunk {
         let size = Int(chunk.reference.plainLength)
-        guard let layout = SealedLayout(plainBytes: size) else {
-            throw .broken("chunk \(chunk.reference.name) is empty")
-        }
+        let oldKey = FrameSealing.key(of: chunk.reference.name, bucketKey: bucket.key)
+        guard let layout = SealedLayout(plainBytes: size),
+            let request = FrameRequest(0..<layout.frameCount, of: chunk.reference, key: oldKey)
+        else { throw .broken("chunk \(chunk.reference.name) is empty") }
         guard let ticket = await self.budget.take(size, on: loop, by: deadline) else {
             throw .overloaded
         }
         defer { self.budget.release(ticket) }
         let slot = bucket.bucket.name.slot
         let plain = try await self.chunkReader.read(
-            .init(
-                frames: 0..<layout.frameCount, chunk: chunk.reference, slot: slot,
-                bucketKey: bucket.key),
-            on: loop, deadline: deadline)
+            request, in: slot, on: loop, deadline: deadline
+        ).plain
         let name = try self.makeChunkName()
         let (key, isCompressing) = (bucket.key, self.settings.isCompressing)
         let sealed = await self.environment.blocking(.compute) {

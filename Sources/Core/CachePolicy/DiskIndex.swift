@@ -1,0 +1,126 @@
+import Primitives
+
+/// Identifies a cached block.
+public struct BlockKey: Hashable, Sendable {
+    package let chunk: ChunkName
+    /// The index of the block within its chunk.
+    package let block: Int
+
+    package init(chunk: ChunkName, block: Int) {
+        self.chunk = chunk
+        self.block = block
+    }
+}
+
+/// Decides which blocks a disk cache holds.
+///
+/// A block is admitted on its second request, so a scan writes and evicts nothing. First requests
+/// are remembered in a ghost queue that covers as many bytes as the disk, as in S3-FIFO (Yang et
+/// al., SOSP 2023). A block that takes longer to be requested again would not have stayed until
+/// then anyway. Eviction is by SIEVE.
+package struct DiskIndex: Sendable {
+    /// A block on disk.
+    package struct Entry: Equatable, Sendable {
+        package let key: BlockKey
+        package let sizeBytes: Int
+        /// A hash by which the block's chunk can be found, or `nil`.
+        package let label: UInt64?
+
+        package init(_ key: BlockKey, sizeBytes: Int, label: UInt64? = nil) {
+            self.key = key
+            self.sizeBytes = sizeBytes
+            self.label = label
+        }
+    }
+
+    private struct Request: Hashable {
+        let key: BlockKey
+        let frame: Int
+    }
+
+    /// These two limits keep the index below 200 MiB of memory, however small the files are.
+    private static let maxEntries = 1 << 20
+    private static let maxGhosts = 1 << 18
+    /// The unit in which file systems allocate space.
+    private static let pageBytes = 4096
+
+    private let capacityBytes: Int
+    /// It never evicts by itself, because the caller must delete what is evicted.
+    private var entries = SieveCache<BlockKey, Entry>(capacityBytes: .max)
+    private var ghosts: SieveCache<Request, Void>
+    private var labels: [UInt64: BlockKey] = [:]
+
+    package init(capacityBytes: Int) {
+        self.capacityBytes = capacityBytes
+        self.ghosts = SieveCache(capacityBytes: capacityBytes)
+    }
+
+    /// The disk space that the entries occupy.
+    package var usedBytes: Int { self.entries.sizeBytes }
+    package var count: Int { self.entries.count }
+
+    package func entry(for key: BlockKey) -> Entry? { self.entries.peek(key) }
+
+    package func chunk(labelled label: UInt64) -> ChunkName? { self.labels[label]?.chunk }
+
+    /// Records a request, whichever tier served it, and returns whether to add the block.
+    ///
+    /// - Parameters:
+    ///   - frame: Where the request began. A scan in small ranges visits each block many times, but
+    ///     at different frames.
+    ///   - sizeBytes: The size of the part that was requested.
+    package mutating func noteRequest(for key: BlockKey, frame: Int, sizeBytes: Int) -> Bool {
+        guard self.entries.value(for: key) == nil else { return false }
+        let request = Request(key: key, frame: frame)
+        if self.ghosts.contains(request) { return true }
+        let charge = max(sizeBytes, Self.pageBytes, self.capacityBytes / Self.maxGhosts)
+        self.ghosts.insert((), for: request, sizeBytes: charge)
+        return false
+    }
+
+    /// Adds or replaces an entry.
+    ///
+    /// - Parameter spareBytes: How much more of the file system the cache may use. It is negative
+    ///   if the cache has to give space back.
+    /// - Returns: The entries whose files must be deleted first, and whether the new one fits.
+    package mutating func insert(
+        _ entry: Entry, spareBytes: Int = .max
+    ) -> (evicted: [Entry], isAdded: Bool) {
+        let limit = self.usedBytes + min(spareBytes, self.capacityBytes - self.usedBytes)
+        let size = (entry.sizeBytes + Self.pageBytes - 1) / Self.pageBytes * Self.pageBytes
+        let isAdded = size <= limit
+        var evicted = self.remove(entry.key).map { [$0] } ?? []
+        while self.usedBytes + (isAdded ? size : 0) > limit || self.count >= Self.maxEntries,
+            let victim = self.entries.evict()
+        {
+            self.removeLabel(of: victim)
+            evicted.append(victim)
+        }
+        guard isAdded else { return (evicted, false) }
+        self.entries.insert(entry, for: entry.key, sizeBytes: size)
+        // If new entries were unvisited, the hand could stay close behind them forever. The blocks
+        // of a large file would then evict each other, while stale ones fill the disk.
+        _ = self.entries.value(for: entry.key)
+        if let label = entry.label { self.labels[label] = entry.key }
+        return (evicted, true)
+    }
+
+    /// Removes a block and returns its entry, if it has one.
+    @discardableResult
+    package mutating func remove(_ key: BlockKey) -> Entry? {
+        guard let entry = self.entries.peek(key) else { return nil }
+        self.entries.remove(key)
+        self.removeLabel(of: entry)
+        return entry
+    }
+
+    /// Removes all entries, but remembers what was requested.
+    package mutating func removeAll() {
+        self.entries = SieveCache(capacityBytes: .max)
+        self.labels = [:]
+    }
+
+    private mutating func removeLabel(of entry: Entry) {
+        if let label = entry.label, self.labels[label] == entry.key { self.labels[label] = nil }
+    }
+}

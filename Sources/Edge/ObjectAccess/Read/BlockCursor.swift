@@ -1,0 +1,80 @@
+import CachePolicy
+import Catalog
+import ChunkProtocol
+
+/// Maps ascending object offsets to blocks.
+struct BlockCursor: Sendable {
+    /// The location of a block. The last block of a chunk may be short.
+    struct Location: Sendable {
+        fileprivate let run: ChunkRun
+        /// The index of the chunk within the run.
+        fileprivate let index: Int
+        let key: BlockKey
+        /// The block's byte range in the object.
+        let range: Range<UInt64>
+
+        var chunk: ChunkReference { self.run.chunks[self.index] }
+
+        private var chunkStart: UInt64 {
+            self.range.lowerBound - UInt64(self.key.block * BlockCache.blockBytes)
+        }
+
+        /// Returns the chunk's frames that cover a range of the object.
+        func frames(covering wanted: Range<UInt64>) -> Range<Int> {
+            let start = Int(wanted.lowerBound - self.chunkStart)
+            let frameBytes = SealedLayout.frameBytes
+            return start / frameBytes..<(start + wanted.count + frameBytes - 1) / frameBytes
+        }
+
+        /// Returns the distance of an offset in the object from the start of its frame.
+        func offsetInFrame(of position: UInt64) -> Int {
+            Int(position - self.range.lowerBound) % SealedLayout.frameBytes
+        }
+
+        /// Returns a request for frames of the chunk, or `nil` if it lacks one. This may derive a
+        /// key, which a cache hit should avoid.
+        func request(_ frames: Range<Int>) -> FrameRequest? {
+            FrameRequest(
+                frames, of: self.chunk, at: self.chunkStart, key: self.run.key(ofChunk: self.index))
+        }
+
+        /// Returns a request for the frames that cover a range of the block.
+        func request(covering wanted: Range<UInt64>) throws(AccessError) -> FrameRequest {
+            guard let request = self.request(self.frames(covering: wanted)) else {
+                throw .broken("chunk \(self.key.chunk) has an invalid size")
+            }
+            return request
+        }
+    }
+
+    private let run: ChunkRun
+    private var index = 0
+    private var start: UInt64
+
+    init(_ run: ChunkRun) {
+        self.run = run
+        self.start = run.start
+    }
+
+    /// Returns the block at `position`, or `nil` if that is past the run or before the current
+    /// chunk.
+    mutating func location(at position: UInt64) -> Location? {
+        guard position >= self.start else { return nil }
+        while self.index < self.run.chunks.count {
+            let chunk = self.run.chunks[self.index]
+            let end = self.start + UInt64(chunk.plainLength)
+            if position < end {
+                let blockBytes = UInt64(BlockCache.blockBytes)
+                let block = (position - self.start) / blockBytes
+                let blockStart = self.start + block * blockBytes
+                return Location(
+                    run: self.run, index: self.index,
+                    key: BlockKey(chunk: chunk.name, block: Int(block)),
+                    range: blockStart..<min(blockStart + blockBytes, end))
+            }
+            self.start = end
+            self.index += 1
+        }
+        return nil
+    }
+}

@@ -1,0 +1,216 @@
+import CachePolicy
+import Catalog
+import IORuntime
+import Primitives
+import Synchronization
+import Telemetry
+
+/// A place where a node caches blocks.
+package enum CacheTier: String, Sendable { case memory, disk }
+
+/// Gets blocks from the nearest tier that has them: memory, then disk, then their `ChunkSource`.
+/// All `ObjectReader`s of a process share one instance. See Design/caches.md.
+package final class BlockReader: Sendable {
+    /// The labels that were given most recently, by label and by chunk.
+    private struct Labels {
+        var chunks = SieveCache<UInt64, ChunkName>(capacityBytes: BlockReader.maxLabels)
+        var labels = SieveCache<ChunkName, UInt64>(capacityBytes: BlockReader.maxLabels)
+    }
+
+    private static let maxLabels = 1 << 15
+    /// How long a prefetched block that must not be stored waits for its reader.
+    private static let unstoredLifetime = Duration.seconds(5)
+
+    package let budget: ReadBudget
+    let environment: any Environment
+    let counters: ReadCounters
+    let memory: BlockCache
+    let disk: DiskCache?
+    private let timeout: Duration
+    private let recent = Mutex(Labels())
+
+    /// - Parameter timeout: How long a call to a `ChunkSource` may take.
+    package init(
+        _ settings: ObjectAccessSettings, environment: any Environment, registry: MetricsRegistry,
+        logger: Logger = .silent, timeout: Duration = .seconds(30)
+    ) {
+        self.environment = environment
+        self.timeout = timeout
+        self.counters = ReadCounters(registry)
+        self.memory = BlockCache(capacityBytes: settings.cacheBytes, counters: self.counters)
+        self.budget = ReadBudget(
+            totalBytes: settings.readBudgetBytes, cache: self.memory, counters: self.counters)
+        self.disk = DiskCache(
+            settings.diskCache, environment: environment, registry: registry, logger: logger)
+    }
+
+    var deadline: Instant { self.environment.now + self.timeout }
+
+    // MARK: For `ObjectReader`
+
+    /// Returns a block, and leaves it in memory. Concurrent calls share one read.
+    func block(
+        _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
+    ) async throws(AccessError) -> CachedBlock {
+        try await self.memory.block(location.key) { () async throws(AccessError) in
+            try await self.load(location, from: source, on: loop)
+        }
+    }
+
+    /// Brings a block into memory. If it must not be stored, this returns only once it has removed
+    /// the block again, which cancellation hastens.
+    ///
+    /// - Parameter reservation: It accounts for the block until the cache does.
+    func prefetch(
+        _ location: BlockCursor.Location, from source: any ChunkSource, mayStore: Bool,
+        _ reservation: ReadReservation, on loop: any EventLoop
+    ) async {
+        await self.memory.prefetch(location.key) { () async throws(AccessError) in
+            defer { reservation.release() }
+            return try await self.load(location, from: source, on: loop)
+        }
+        reservation.release()
+        guard !mayStore else { return }
+        do { try await loop.sleep(for: Self.unstoredLifetime) } catch {}
+        self.memory.remove(location.key)
+    }
+
+    private func load(
+        _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
+    ) async throws(AccessError) -> CachedBlock {
+        let request = try location.request(covering: location.range)
+        let (frames, tier) = try await self.frames(request, from: source, on: loop)
+        return self.makeBlock(frames, from: tier)
+    }
+
+    private func makeBlock(_ frames: VerifiedFrames, from tier: CacheTier?) -> CachedBlock {
+        let mayReachDisk = self.disk != nil && tier == nil
+        return CachedBlock(frames.plain, sealed: mayReachDisk ? frames.sealed : nil, from: tier)
+    }
+
+    /// Reads frames from the disk or else from their source, without caching them.
+    func frames(
+        _ request: FrameRequest, from source: any ChunkSource, on loop: any EventLoop
+    ) async throws(AccessError) -> (frames: VerifiedFrames, tier: CacheTier?) {
+        if let frames = await self.disk?.read(request, on: loop) { return (frames, .disk) }
+        let isBlock = request.frames == request.blockFrames
+        (isBlock ? self.counters.blockMisses : self.counters.partsFetched).add()
+        let frames = try await source.fetch(request, on: loop, deadline: self.deadline)
+        return (frames, nil)
+    }
+
+    /// Queues a block for the disk, and drops its encrypted form from memory.
+    func admit(_ block: CachedBlock, _ key: BlockKey, on loop: any EventLoop) async {
+        guard let sealed = block.sealed, await self.store(sealed, key, on: loop) != nil else {
+            return
+        }
+        self.memory.insert(CachedBlock(block.plain, sealed: nil, from: .memory), for: key)
+    }
+
+    private func store(
+        _ sealed: SealedFrames, _ key: BlockKey, on loop: any EventLoop
+    ) async -> OneShot<Bool>? {
+        let label = key.block == 0 ? self.recent.withLock { $0.labels.peek(key.chunk) } : nil
+        return await self.disk?.store(sealed, as: key, label: label, on: loop)
+    }
+
+    /// Puts a block on the disk unless it is there and intact, and returns whether that worked.
+    func warm(
+        _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
+    ) async throws(AccessError) -> Bool {
+        guard let disk = self.disk, disk.isWritable else { return false }
+        var sealed = self.memory.cachedBlock(location.key)?.sealed
+        if sealed == nil {
+            let request = try location.request(covering: location.range)
+            let (frames, tier) = try await self.frames(request, from: source, on: loop)
+            if tier == .disk { return true }
+            sealed = frames.sealed
+        }
+        guard let sealed, let done = await self.store(sealed, location.key, on: loop) else {
+            return false
+        }
+        return await done.receive(on: loop, by: self.deadline) == true
+    }
+
+    // MARK: For leases
+
+    /// Returns verified frames of one block in their encrypted form, to send to a cache node.
+    ///
+    /// - Throws: The error of `source`.
+    package func sealedFrames(
+        _ request: FrameRequest, from source: any ChunkSource, on loop: any EventLoop
+    ) async throws(AccessError) -> SealedFrames {
+        try await self.frames(request, from: source, on: loop).frames.sealed
+    }
+
+    /// Caches a whole block that arrived with a lease. Its first reader counts as a miss.
+    ///
+    /// - Throws: `.unreadable` if the frames are not authentic, or not a whole block.
+    package func insert(_ sealed: SealedFrames, for request: FrameRequest) throws(AccessError) {
+        guard request.frames == request.blockFrames else {
+            throw .unreadable("frames \(request.frames) of \(request.chunk.name) are not a block")
+        }
+        self.memory.insert(
+            self.makeBlock(try request.verify(sealed), from: nil), for: request.block)
+    }
+
+    /// Lets `cachedChunk(labelled:)` find a chunk. If its first block reaches the disk later, the
+    /// label is stored with it and survives a restart.
+    package func label(_ label: UInt64, _ chunk: ChunkName) {
+        self.recent.withLock { recent in
+            guard recent.chunks.value(for: label) != chunk || recent.labels.value(for: chunk) == nil
+            else { return }
+            // The capacities count labels, so each has size 1.
+            recent.chunks.insert(chunk, for: label, sizeBytes: 1)
+            recent.labels.insert(label, for: chunk, sizeBytes: 1)
+        }
+    }
+
+    /// Returns the chunk that has a label, if its first block is cached. This is only a hint: the
+    /// block may be evicted or damaged before it is read.
+    package func cachedChunk(labelled label: UInt64) -> ChunkName? {
+        guard let chunk = self.recent.withLock({ $0.chunks.value(for: label) }) else {
+            return self.disk?.chunk(labelled: label)
+        }
+        let key = BlockKey(chunk: chunk, block: 0)
+        return self.memory.contains(key) || self.disk?.contains(key) == true ? chunk : nil
+    }
+
+    // MARK: For operators
+
+    /// What the tiers hold, and what they have served since the process started.
+    package var status: BlockCacheStatus {
+        var status = BlockCacheStatus(
+            memory: self.counters.memory.status, disk: self.counters.disk.status,
+            misses: self.counters.source.parts.value, missBytes: self.counters.source.bytes.value)
+        self.memory.describe(in: &status)
+        self.disk?.describe(in: &status)
+        return status
+    }
+
+    /// Empties both tiers. Returns `false` if the files were not deleted within the timeout.
+    @discardableResult
+    package func purge() async -> Bool {
+        self.memory.removeAll()
+        guard let disk = self.disk else { return true }
+        return await disk.purge().receive(on: self.environment.loops[0], by: self.deadline) == true
+    }
+}
+
+/// The state of a node's block caches. Hits and misses count parts of at most one block.
+package struct BlockCacheStatus: Equatable, Sendable {
+    package struct Tier: Equatable, Sendable {
+        package var hits: UInt64
+        package var hitBytes: UInt64
+        package var usedBytes: UInt64 = 0
+        /// The size limit, which is 0 if the tier is off.
+        package var capacityBytes: UInt64 = 0
+    }
+
+    package var memory: Tier
+    package var disk: Tier
+    package var misses: UInt64
+    package var missBytes: UInt64
+    /// Why the disk was last bypassed, or `nil` if that kind of access has succeeded since.
+    package var diskError: String?
+}

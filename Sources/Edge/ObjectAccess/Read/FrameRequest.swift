@@ -1,0 +1,99 @@
+import CachePolicy
+import Catalog
+import ChunkProtocol
+import Cryptography
+import Primitives
+import Wire
+
+/// Consecutive frames of a chunk, and the key that decrypts them.
+package struct FrameRequest: Sendable {
+    package let chunk: ChunkReference
+    /// The offset of the chunk in its object.
+    package let position: UInt64
+    package let frames: Range<Int>
+    let layout: SealedLayout
+    /// The chunk's own key, not the bucket's.
+    let key: SymmetricKey
+
+    /// Returns `nil` if `frames` is empty or the chunk lacks one of them.
+    package init?(
+        _ frames: Range<Int>, of chunk: ChunkReference, at position: UInt64 = 0, key: SymmetricKey
+    ) {
+        guard let layout = SealedLayout(plainBytes: Int(chunk.plainLength)), !frames.isEmpty,
+            frames.lowerBound >= 0, frames.upperBound <= layout.frameCount
+        else { return nil }
+        self.chunk = chunk
+        self.position = position
+        self.frames = frames
+        self.layout = layout
+        self.key = key
+    }
+
+    /// Decrypts and authenticates the frames.
+    ///
+    /// - Throws: `.unreadable` unless `sealed` is exactly what was stored.
+    package func verify(_ sealed: SealedFrames) throws(AccessError) -> VerifiedFrames {
+        var assembly = FrameAssembly(self)
+        if let bad = assembly.take(self.frames, lengths: sealed.lengths, body: sealed.body).first {
+            throw .unreadable("\(bad.error)")
+        }
+        return assembly.finish()
+    }
+
+    /// The block that contains the first frame.
+    var block: BlockKey {
+        BlockKey(chunk: self.chunk.name, block: self.frames.lowerBound / BlockCache.framesPerBlock)
+    }
+
+    /// The frames of that block.
+    var blockFrames: Range<Int> {
+        let first = self.block.block * BlockCache.framesPerBlock
+        return first..<min(first + BlockCache.framesPerBlock, self.layout.frameCount)
+    }
+}
+
+/// Encrypted frames, as the stores have them. On the wire there is at most one block of them.
+package struct SealedFrames: WireMessage, Equatable {
+    /// The encrypted size of each frame.
+    package let lengths: [Int]
+    /// The frames in order, split at arbitrary points.
+    package let body: [[UInt8]]
+
+    package init(lengths: [Int], body: [[UInt8]]) {
+        self.lengths = lengths
+        self.body = body
+    }
+
+    package var sizeBytes: Int { self.lengths.reduce(0, +) }
+
+    package func encode(into writer: inout ByteWriter) {
+        Self.write(self.lengths, to: &writer)
+        for piece in self.body { writer.writeRaw(piece) }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.lengths = try Self.readLengths(from: &reader)
+        self.body = [Array(try reader.readRaw(self.lengths.reduce(0, +)))]
+    }
+
+    static func write(_ lengths: [Int], to writer: inout ByteWriter) {
+        writer.writeArray(lengths) { $0.write(UInt32($1)) }
+    }
+
+    static func readLengths(from reader: inout ByteReader) throws(FormatError) -> [Int] {
+        try reader.readArray(field: "frame lengths", limit: BlockCache.framesPerBlock) {
+            reader throws(FormatError) -> Int in
+            let length: UInt32 = try reader.read()
+            guard SealedFrame.lengths.contains(length) else {
+                throw .invalid(field: "frame length", offset: reader.offset - 4)
+            }
+            return Int(length)
+        }
+    }
+}
+
+/// Frames whose authentication tags are valid. Only `FrameAssembly` creates them.
+package struct VerifiedFrames: Sendable {
+    package let plain: [UInt8]
+    package let sealed: SealedFrames
+}

@@ -1,0 +1,54 @@
+import Primitives
+import Synchronization
+
+/// Passes one value to one task, which may stop waiting for it.
+package final class OneShot<Value: Sendable>: Sendable {
+    private enum State {
+        case open
+        case awaited(UnsafeContinuation<Value?, Never>)
+        /// The value is `nil` if the task stopped waiting first.
+        case closed(Value?)
+    }
+
+    private let state = Mutex(State.open)
+
+    package init() {}
+
+    /// Delivers the value, unless one was delivered before or the task has stopped waiting.
+    package func send(_ value: Value) { self.close(with: value) }
+
+    /// Waits for the value, and returns `nil` on timeout or cancellation. Call it only once.
+    ///
+    /// - Parameter loop: The caller's loop.
+    package func receive(on loop: any EventLoop, by deadline: Instant) async -> Value? {
+        if case .closed(let value) = self.state.withLock({ $0 }) { return value }
+        let timer = loop.spawn {
+            do { try await loop.sleep(for: deadline - loop.now) } catch { return }
+            self.close(with: nil)
+        }
+        defer { timer.cancel() }
+        return await withTaskCancellationHandler {
+            await withUnsafeContinuation { (waiter: UnsafeContinuation<Value?, Never>) in
+                let before = self.advance(to: .awaited(waiter))
+                if case .closed(let value) = before { waiter.resume(returning: value) }
+            }
+        } onCancel: {
+            self.close(with: nil)
+        }
+    }
+
+    private func close(with value: Value?) {
+        guard case .awaited(let waiter) = self.advance(to: .closed(value)) else { return }
+        waiter.resume(returning: value)
+    }
+
+    /// Changes the state unless it is closed, and returns the previous one.
+    private func advance(to next: State) -> State {
+        self.state.withLock { state in
+            let before = state
+            if case .closed = before { return before }
+            state = next
+            return before
+        }
+    }
+}
