@@ -61,6 +61,7 @@ let all: [Target] = [
     system("CRocksDB", apt: "librocksdb-dev"),
     system("COpenSSL", apt: "libssl-dev"),
     system("CZstd", apt: "libzstd-dev"),
+    system("CNghttp2", apt: "libnghttp2-dev"),
     system("CZlib", apt: "zlib1g-dev"),
     system("CUTF8Proc", apt: "libutf8proc-dev"),
     shim("CLinux"),
@@ -97,7 +98,9 @@ let all: [Target] = [
 
     module("Sources/Runtime/Compression", "CZlib CZstd CZstdShim Primitives"),
     module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),
-    module("Sources/Runtime/HTTPTransport", "Cryptography HTTPSyntax IORuntime Primitives Signing"),
+    module(
+        "Sources/Runtime/HTTPTransport",
+        "CNghttp2 Cryptography HTTPSyntax IORuntime Primitives Signing"),
     module("Sources/Runtime/IORuntime", "CLinux Primitives"),
     module("Sources/Runtime/PeerTransport", "Cryptography IORuntime Primitives Telemetry Wire"),
     module("Sources/Runtime/RocksStore", "CRocksDB CRocksDBShim OrderedStorage Primitives"),
@@ -279,7 +282,9 @@ let all: [Target] = [
     tests("Tests/Runtime/CryptographyTests", "Cryptography IORuntime Primitives"),
     tests(
         "Tests/Runtime/HTTPTransportTests",
-        "Cryptography HTTPSyntax HTTPTransport IORuntime Primitives Signing SimulatedRuntime"),
+        """
+        CNghttp2 Cryptography HTTPSyntax HTTPTransport IORuntime Primitives Signing SimulatedRuntime
+        """),
     tests("Tests/Runtime/IORuntimeTests", "IORuntime Primitives"),
     tests(
         "Tests/Runtime/PeerTransportTests",

@@ -63,6 +63,26 @@ BIO *holdfast_tls_bio(holdfast_tls_buffers *buffers) {
     return bio;
 }
 
+static int choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned char *chosen_count,
+                           const unsigned char *offered, unsigned offered_count, void *argument) {
+    (void)ssl, (void)argument;
+    static const unsigned char ours[] = "\x02h2\x08http/1.1";
+    int result = SSL_select_next_proto((unsigned char **)chosen, chosen_count, ours,
+                                       sizeof ours - 1, offered, offered_count);
+    return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
+void holdfast_ssl_ctx_offer_http2(SSL_CTX *context) {
+    SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
+}
+
+int holdfast_ssl_uses_http2(const SSL *ssl) {
+    const unsigned char *name;
+    unsigned count;
+    SSL_get0_alpn_selected(ssl, &name, &count);
+    return count == 2 && memcmp(name, "h2", 2) == 0;
+}
+
 int holdfast_ssl_ctx_only_tls13(SSL_CTX *context) {
     return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
            SSL_CTX_set_max_proto_version(context, TLS1_3_VERSION) == 1;

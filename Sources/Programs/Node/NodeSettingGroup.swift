@@ -62,7 +62,7 @@ package struct NodeSettingGroup: Sendable {
                 "Traffic per second for each address and session; 0 means unlimited."),
             .count(
                 "max-client-connections", 0...1_000_000, \.edge.http.maxConnectionsPerClient,
-                "Open connections for each address other than loopback; 0 means unlimited."),
+                "Connections and HTTP/2 streams per non-loopback address; 0 means unlimited."),
             .toggle(
                 "compression", \.access.isCompressing,
                 "Compress new data if a sample compresses well. Old data stays readable."),

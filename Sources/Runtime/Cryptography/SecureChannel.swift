@@ -14,6 +14,12 @@ package protocol SecureChannel: ByteStream {
     /// The transport for already encrypted data between nodes, or `nil` if the channel does not
     /// protect the integrity of its bytes.
     var sealedRecords: (any SealedRecordTransport)? { get }
+    /// Whether the handshake has chosen HTTP/2 (ALPN, RFC 7301). Only HTTPS servers offer it.
+    var usesHTTP2: Bool { get }
+}
+
+extension SecureChannel {
+    package var usesHTTP2: Bool { false }
 }
 
 /// The identity that a peer has proven.

@@ -163,6 +163,7 @@ final class TLSContext: @unchecked Sendable {
             SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nil)
         case .server(requiresClientCertificate: false):
             SSL_CTX_set_verify(pointer, SSL_VERIFY_NONE, nil)
+            holdfast_ssl_ctx_offer_http2(pointer)
         case .client:
             SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER, nil)
         }

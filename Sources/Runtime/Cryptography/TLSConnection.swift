@@ -89,6 +89,8 @@ final class TLSConnection: @unchecked Sendable {
         }
     }
 
+    var usesHTTP2: Bool { holdfast_ssl_uses_http2(self.ssl) == 1 }
+
     // MARK: Plaintext
 
     /// Advances the handshake. Returns `.bytes` when it is complete.

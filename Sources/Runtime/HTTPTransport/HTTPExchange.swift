@@ -7,7 +7,8 @@ import Synchronization
 /// only on the connection's task.
 ///
 /// Its methods throw `HTTPExchangeError` if the connection fails, the client is too slow, the body
-/// is malformed, or they are called out of order.
+/// is malformed, or they are called out of order. In HTTP/2, "connection" means the request's
+/// stream, and trailers are dropped in both directions.
 package final class HTTPExchange {
     /// The progress of the response.
     private enum Phase {
@@ -32,6 +33,8 @@ package final class HTTPExchange {
     private let connection: ConnectionState
     /// The held request that this exchange resumes, if any.
     private let held: HeldRequest?
+    /// The stream below `messages`, if it is one of HTTP/2. It frames both bodies itself.
+    private let http2: HTTP2Stream?
     private var phase = Phase.awaited
     private var needsContinue: Bool
     /// Whether the connection closes after this exchange.
@@ -43,14 +46,16 @@ package final class HTTPExchange {
 
     init(
         _ head: RequestHead, _ messages: MessageStream, _ settings: HTTPServerSettings,
-        date: [UInt8], server: ServerState, connection: ConnectionState, held: HeldRequest? = nil
+        date: [UInt8], server: ServerState, connection: ConnectionState, held: HeldRequest?,
+        http2: HTTP2Stream?
     ) {
         self.head = head
         self.held = held
         self.messages = messages
+        self.http2 = http2
+        let framing = http2 != nil && head.isChunked ? .untilClose : head.framing
         self.body =
-            head.framing == .none
-            ? nil : BodyReader(messages, framing: head.framing, limits: settings.limits)
+            framing == .none ? nil : BodyReader(messages, framing: framing, limits: settings.limits)
         self.settings = settings
         self.date = date
         self.needsContinue = head.expectsContinue
@@ -135,6 +140,7 @@ package final class HTTPExchange {
         self.needsContinue = false
         // If body bytes have arrived, the client did not wait (RFC 9110 §10.1.1).
         guard case .awaited = self.phase, self.messages.received.isEmpty else { return }
+        if let http2 = self.http2 { return http2.sendContinue() }
         OutgoingResponse(.continues).append(
             to: &self.messages.pending, date: [], framing: .none, connection: .implied)
     }
@@ -177,6 +183,8 @@ package final class HTTPExchange {
             framing = .none
         } else if let length {
             framing = .length(length)
+        } else if self.http2 != nil {
+            framing = .untilClose
         } else if self.head.minorVersion >= 1 {
             framing = .chunked
         } else {
@@ -270,7 +278,9 @@ package final class HTTPExchange {
     package func switchToWebSocket(
         _ headers: HeaderBlock
     ) async throws(HTTPExchangeError) -> WebSocketConnection {
-        guard case .awaited = self.phase, self.body == nil else { throw .outOfOrder }
+        guard case .awaited = self.phase, self.body == nil, self.http2 == nil else {
+            throw .outOfOrder
+        }
         self.phase = .aborted
         self.isLast = true
         OutgoingResponse(.switchingProtocols, headers: headers).append(
@@ -292,6 +302,9 @@ package final class HTTPExchange {
             rest > UInt64(self.settings.discardLimitBytes)
         {
             self.isLast = true
+        }
+        if let http2 = self.http2 {
+            return http2.begin(response, date: self.date, framing: framing)
         }
         let persistent: ConnectionOption = self.head.minorVersion == 0 ? .keepAlive : .implied
         response.append(

@@ -4,8 +4,8 @@ import Primitives
 
 /// The application behind an `HTTPServer`.
 package protocol HTTPResponder: Sendable {
-    /// Responds to `request` through `exchange`. It runs on the connection's task, so the requests
-    /// of one connection are handled in order.
+    /// Responds to `request` through `exchange`. It runs on the connection's loop. The requests of
+    /// one connection are handled in order in HTTP/1.1, and concurrently in HTTP/2.
     ///
     /// Returning without a response sends a 500. Returning with an unfinished response aborts the
     /// connection, so that the client cannot mistake it for a complete one.

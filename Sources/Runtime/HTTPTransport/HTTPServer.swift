@@ -1,7 +1,8 @@
 // HTTPTransport is an HTTP/1.1 server and client on top of the parsers in HTTPSyntax. `HTTPServer`
 // passes each request to an `HTTPResponder`, which reads the body and responds through an
 // `HTTPExchange`. `HTTPClient` sends requests over pooled connections. Bodies are streamed, and the
-// settings types list all limits. `TrustedProxies` finds the client behind a proxy.
+// settings types list all limits. `TrustedProxies` finds the client behind a proxy. If TLS
+// negotiates HTTP/2, the server uses `HTTP2Connection`, and responders see no difference.
 
 import Cryptography
 import HTTPSyntax
@@ -9,8 +10,7 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// An HTTP/1.1 server that listens on every loop of an environment and passes requests to a
-/// responder.
+/// An HTTP server that listens on every loop of an environment and passes requests to a responder.
 package final class HTTPServer: Sendable {
     private let environment: any Environment
     private let lanes: [LoopServer]
@@ -66,7 +66,8 @@ package final class HTTPServer: Sendable {
     /// The number of open connections.
     package var connectionCount: Int { self.state.connections.load(ordering: .relaxed) }
 
-    /// Sends `Connection: close` with every further response, but keeps accepting connections.
+    /// Sends `Connection: close` or GOAWAY with every further response, but keeps accepting
+    /// connections.
     package func disableKeepAlive() { self.state.allowsKeepAlive.store(false, ordering: .relaxed) }
 
     /// Stops accepting, closes each connection after its current request, and aborts the rest at
@@ -99,6 +100,8 @@ actor LoopServer {
 
     private var listener: (any Listener)?
     private var connections: [UInt64: ConnectionState] = [:]
+    /// Those of `connections` that use HTTP/2.
+    private var multiplexed: [UInt64: HTTP2Connection] = [:]
     private var nextConnection: UInt64 = 0
     private var waitingForEmpty: [UnsafeContinuation<Void, Never>] = []
 
@@ -145,12 +148,26 @@ actor LoopServer {
         self.nextConnection += 1
         self.connections[number] = state
         self.loop.spawn {
-            if let channel = await self.open(state) {
-                await self.serve(channel, state, number, isFresh: true)
-            } else {
+            guard let channel = await self.open(state) else { return await self.ended(number) }
+            if self.security != nil, (channel as? any SecureChannel)?.usesHTTP2 == true {
+                await self.multiplex(channel, state, number).serve()
                 await self.ended(number)
+            } else {
+                await self.serve(channel, state, number, isFresh: true)
             }
         }
+    }
+
+    private func multiplex(
+        _ channel: any ByteStream, _ state: ConnectionState, _ number: UInt64
+    ) -> HTTP2Connection {
+        let connection = HTTP2Connection(channel, settings: self.settings, server: self.server) {
+            await self.connection($0, $1, http2: $0).serveStream()
+        }
+        // A drain must send GOAWAY instead of just closing it.
+        state.isIdle.store(false, ordering: .relaxed)
+        self.multiplexed[number] = connection
+        return connection
     }
 
     /// Reads the PROXY header and performs the TLS handshake, if any. On failure it closes the
@@ -197,12 +214,12 @@ actor LoopServer {
     }
 
     private nonisolated func connection(
-        _ channel: any ByteStream, _ state: ConnectionState
+        _ channel: any ByteStream, _ state: ConnectionState, http2: HTTP2Stream? = nil
     ) -> ServerConnection {
         ServerConnection(
             channel, isSecure: self.security != nil, environment: self.environment,
             settings: self.settings, responder: self.responder, server: self.server,
-            state: state)
+            state: state, http2: http2)
     }
 
     /// Waits with a held request until its deadline, or until the client sends data or disconnects.
@@ -258,6 +275,7 @@ actor LoopServer {
     }
 
     private func ended(_ number: UInt64) {
+        self.multiplexed[number] = nil
         if let state = self.connections.removeValue(forKey: number) {
             self.server.closed(state)
         }
@@ -292,6 +310,7 @@ actor LoopServer {
     func beginDrain(by deadline: Instant) {
         self.closeListener()
         self.closeConnections { $0.isIdle.load(ordering: .relaxed) }
+        for number in self.multiplexed.keys.sorted() { self.multiplexed[number]?.goAway() }
         guard !self.connections.isEmpty else { return }
         self.loop.spawn {
             do { try await self.loop.sleep(for: deadline - self.loop.now) } catch { return }

@@ -25,6 +25,9 @@ package struct HTTPServerSettings: Equatable, Sendable {
     /// The maximum connections from one `ClientNetwork`, or 0 for no limit. Loopback addresses are
     /// exempt. A trusted proxy's connection counts for the client that it last served.
     package var maxConnectionsPerClient = 1_000
+    /// The maximum concurrent requests of an HTTP/2 connection. Each also counts as a connection
+    /// for the two limits above, because it can hold as much memory as one.
+    package var maxStreams = 128
     package var trustedProxies = TrustedProxies()
 
     /// How much of an unread request body is discarded to keep the connection alive.

@@ -82,7 +82,8 @@ final class ServerState: Sendable {
     }
 }
 
-/// Serves a connection in one task until it closes, goes idle or holds a request.
+/// Serves a connection in one task until it closes, goes idle or holds a request. An HTTP/2 stream
+/// is served like a connection with a single request.
 final class ServerConnection {
     /// The reason that serving stopped.
     enum Outcome {
@@ -103,6 +104,7 @@ final class ServerConnection {
     private let server: ServerState
     private let state: ConnectionState
     private let messages: MessageStream
+    private let http2: HTTP2Stream?
     private let isSecure: Bool
     private var date = DateCache()
     /// The idle timeout's deadline, set when the connection goes idle.
@@ -112,7 +114,7 @@ final class ServerConnection {
     init(
         _ stream: any ByteStream, isSecure: Bool, environment: any Environment,
         settings: HTTPServerSettings, responder: any HTTPResponder, server: ServerState,
-        state: ConnectionState
+        state: ConnectionState, http2: HTTP2Stream?
     ) {
         self.environment = environment
         self.settings = settings
@@ -120,10 +122,8 @@ final class ServerConnection {
         self.server = server
         self.state = state
         self.isSecure = isSecure
-        self.messages = MessageStream(
-            stream, receiveLimitBytes: settings.limits.headBytes + 1024,
-            minBytesPerSecond: settings.minBytesPerSecond, rateWindow: settings.rateWindow,
-            maxPause: settings.maxPause, allowsPause: { server.allowsPause })
+        self.http2 = http2
+        self.messages = MessageStream(stream, settings, server)
     }
 
     /// Serves requests, starting with `held` if it is given.
@@ -160,6 +160,30 @@ final class ServerConnection {
             // The client disconnected.
         }
         return .closed
+    }
+
+    /// Serves the request of an HTTP/2 stream, and waits until its response has been sent.
+    func serveStream() async {
+        guard let stream = self.http2 else { return }
+        var held: HeldRequest?
+        defer { held?.answered() }
+        switch stream.head {
+        case .success(let head):
+            while await !self.exchange(head, held, mayRead: false), let waiting {
+                held = waiting
+                guard await stream.wait(for: waiting) else { return }
+            }
+        case .failure(let refusal):
+            let date = self.date.text(at: self.environment.wallClock)
+            stream.begin(OutgoingResponse(refusal.status), date: date, framing: .length(0))
+        }
+        do throws(StreamError) {
+            try await self.messages.flush()
+            stream.finishWriting()
+            while !stream.isResponseSent { try await self.messages.writable(by: .distantFuture) }
+        } catch {
+            // The stream was reset, or the client is too slow.
+        }
     }
 
     private func serveRequests(isFresh: Bool) async throws(StreamError) {
@@ -233,7 +257,7 @@ final class ServerConnection {
         let exchange = HTTPExchange(
             head, self.messages, self.settings,
             date: self.date.text(at: self.environment.wallClock),
-            server: self.server, connection: self.state, held: held)
+            server: self.server, connection: self.state, held: held, http2: self.http2)
         await self.dispatch(head, exchange, heldUntil: held?.limit)
         self.waiting = exchange.waiting
         guard await exchange.settle() else { return false }
@@ -285,6 +309,18 @@ final class ServerConnection {
     private func linger() async {
         await self.messages.linger(
             limitBytes: self.settings.lingerLimitBytes, timeout: self.settings.lingerTimeout)
+    }
+}
+
+extension MessageStream {
+    /// Wraps a stream from a client, with the server's limits.
+    convenience init(
+        _ stream: any ByteStream, _ settings: HTTPServerSettings, _ server: ServerState
+    ) {
+        self.init(
+            stream, receiveLimitBytes: settings.limits.headBytes + 1024,
+            minBytesPerSecond: settings.minBytesPerSecond, rateWindow: settings.rateWindow,
+            maxPause: settings.maxPause, allowsPause: { server.allowsPause })
     }
 }
 

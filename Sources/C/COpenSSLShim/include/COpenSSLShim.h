@@ -58,6 +58,11 @@ typedef struct {
 /// Creates a BIO over `buffers`, which must outlive it. Returns NULL if allocation fails.
 BIO *holdfast_tls_bio(holdfast_tls_buffers *buffers);
 
+/// Makes a server choose "h2" by ALPN if the client offers it, and otherwise "http/1.1".
+void holdfast_ssl_ctx_offer_http2(SSL_CTX *context);
+/// Returns 1 if the handshake has chosen "h2".
+int holdfast_ssl_uses_http2(const SSL *ssl);
+
 // Wrappers for OpenSSL macros.
 int holdfast_ssl_ctx_only_tls13(SSL_CTX *context);
 /// Also allows TLS 1.2, with ECDHE and AEAD ciphers only, and without renegotiation (RFC 9325).
