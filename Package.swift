@@ -155,8 +155,8 @@ let all: [Target] = [
     module(
         "Sources/Edge/Gateway",
         """
-        Catalog ClusterClient Compression Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives Signing Telemetry
+        CachePolicy Catalog ClusterClient Compression Cryptography DriveAccess Formats HTTPSyntax
+        HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry Wire
         """),
     module(
         "Sources/Edge/NextcloudAPI",

@@ -105,6 +105,9 @@ extension NameHash {
             self.init(key: key.utf8, in: NameHash(bucket: bucket.text.utf8))
         case .bucket(let bucket): self.init(bucket: bucket.text.utf8)
         case .drive(let drive): self.init(changesOf: drive)
+        // No object has this key, which is not UTF-8, and no bucket has the empty name.
+        case .access(let name): self.init(key: [0xff], in: NameHash(bucket: name.text.utf8))
+        case .linkKeys: self.init(bucket: [])
         case .slots: self = .everything
         }
     }

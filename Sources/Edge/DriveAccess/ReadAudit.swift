@@ -25,6 +25,8 @@ package final class ReadAudit: Sendable {
         let name: String
         let first: Timestamp
         var count: UInt32 = 0
+
+        mutating func add(_ more: UInt32) { self.count += min(more, .max - self.count) }
     }
 
     private struct State: Sendable {
@@ -59,9 +61,21 @@ package final class ReadAudit: Sendable {
         self.note(item.number, named: name, in: drive, by: subject, on: loop)
     }
 
+    /// Returns a function that counts later reads of a file by the same subject, from any address.
+    package func recorder(
+        of item: Item, in drive: BucketName, by subject: Subject
+    ) -> @Sendable (_ address: String, _ count: UInt32, any EventLoop) -> Void {
+        let (number, name) = (item.number, item.name.description)
+        return { address, count, loop in
+            var subject = subject
+            subject.origin = subject.origin.map { RequestOrigin(address: address, label: $0.label) }
+            self.note(number, named: name, in: drive, by: subject, on: loop, count: count)
+        }
+    }
+
     func note(
         _ item: ItemNumber, named name: String, in drive: BucketName, by subject: Subject,
-        on loop: any EventLoop
+        on loop: any EventLoop, count: UInt32 = 1
     ) {
         guard let origin = subject.origin else { return }
         let key = Key(
@@ -74,7 +88,7 @@ package final class ReadAudit: Sendable {
                 return false
             }
             let first = Reads(ordinal: state.reads.count, name: name, first: now)
-            state.reads[key, default: first].count += 1
+            state.reads[key, default: first].add(count)
             defer { state.isFlushScheduled = true }
             return !state.isFlushScheduled
         }

@@ -35,10 +35,24 @@ final class ClientLimits: Sendable {
 
     /// Returns the hashes of the client's network (unless it is loopback) and of its session token.
     private func clients(of exchange: APIExchange) -> [UInt64] {
+        var clients: [UInt64] = []
+        // A cache node may state any address. Its claims have counters of their own, so that it
+        // can't use up the limit of somebody else, and they also count against the node.
+        let node = exchange.cacheNode
+        let salt = node.map { StableHash.of("cache node \($0.node)".utf8) } ?? 0
+        if let node, !SocketAddress(host: node.address, port: 0).isLoopback {
+            // Without its feed, the node would stop serving.
+            if exchange.head.path.elementsEqual(CachePath.feed.utf8) { return [] }
+            clients.append(salt)
+        }
         let address = SocketAddress(host: exchange.clientAddress, port: 0)
-        let session = UserAuthenticator.token(of: exchange)
-        return (address.isLoopback ? [] : [StableHash.of(ClientNetwork(address.host).text.utf8)])
-            + (session.map { [StableHash.of($0.utf8)] } ?? [])
+        if !address.isLoopback {
+            clients.append(StableHash.of(ClientNetwork(address.host).text.utf8) ^ salt)
+        }
+        if let session = UserAuthenticator.token(of: exchange) {
+            clients.append(StableHash.of(session.utf8))
+        }
+        return clients
     }
 
     /// Counts a request. Returns how long the client must wait, or `nil` if the request may be

@@ -103,7 +103,8 @@ package final class EdgeNode: Sendable {
                 access: access, authenticator: authenticator, users: users,
                 region: settings.region),
             crossOrigin: CrossOriginGate(buckets: access.buckets),
-            limits: self.limits, metrics: EdgeMetrics(registry), logger: self.logger,
+            limits: self.limits, leases: LeaseTable(access, registry: registry),
+            metrics: EdgeMetrics(registry), logger: self.logger,
             requestTimeout: settings.requestTimeout)
         let isLowOnMemory = { @Sendable in access.blocks.budget.isLowOnMemory }
         self.plain = HTTPServer(

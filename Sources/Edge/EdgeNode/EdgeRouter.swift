@@ -6,6 +6,7 @@ import HTTPTransport
 import IORuntime
 import Primitives
 import S3API
+import SignedURLs
 import Synchronization
 import Telemetry
 
@@ -20,6 +21,7 @@ final class EdgeRouter: HTTPResponder {
     private let s3: any EdgeAPI
     private let crossOrigin: CrossOriginGate
     private let limits: ClientLimits
+    private let leases: LeaseTable
     private let metrics: EdgeMetrics
     private let logger: Logger
     private let requestTimeout: Duration
@@ -31,7 +33,7 @@ final class EdgeRouter: HTTPResponder {
         environment: any Environment, cluster: ClusterClient, health: HealthEndpoints,
         hosts: EdgeHosts,
         apis: [any EdgeAPI], s3: S3API, crossOrigin: CrossOriginGate, limits: ClientLimits,
-        metrics: EdgeMetrics, logger: Logger, requestTimeout: Duration
+        leases: LeaseTable, metrics: EdgeMetrics, logger: Logger, requestTimeout: Duration
     ) {
         self.environment = environment
         self.cluster = cluster
@@ -41,6 +43,7 @@ final class EdgeRouter: HTTPResponder {
         self.s3 = s3
         self.crossOrigin = crossOrigin
         self.limits = limits
+        self.leases = leases
         self.metrics = metrics
         self.logger = logger
         self.requestTimeout = requestTimeout
@@ -92,15 +95,31 @@ final class EdgeRouter: HTTPResponder {
             if let wait = self.limits.admit(exchange) {
                 throw .tooMany("requests", waitSeconds: UInt64(wait.components.seconds + 1))
             }
-            if let offset = type(of: api).bucketNameOffset {
-                let path = exchange.path.dropFirst(offset)
-                if try await self.crossOrigin.apply(to: exchange, bucketPath: path) { return }
+            let isPublic =
+                match != nil
+                && PublicRequest.matches(
+                    head, hostNamesBucket: hostNamesBucket,
+                    isForCloudFront: type(of: api) == CloudFrontAPI.self)
+            if let node = exchange.cacheNode?.node {
+                await self.leases.followAllGroups(on: exchange.loop)
+                if head.path.starts(with: "/_/".utf8), !hostNamesBucket {
+                    return await self.leases.respond(to: exchange, of: node)
+                }
+                guard isPublic || self.cluster.cacheSite(of: node)?.allowsForwarding == true else {
+                    throw Refusal(.forbidden, "This cache node serves only signed URLs and links")
+                }
+            }
+            let bucketPath = type(of: api).bucketNameOffset.map { exchange.path.dropFirst($0) }
+            if let bucketPath {
+                if try await self.crossOrigin.apply(to: exchange, bucketPath: bucketPath) { return }
             } else if head.hasContentEncoding {
                 // Only buckets store a content coding with the bytes.
                 try exchange.decodeBody(isAllowed: type(of: api).acceptsCompressedBody(head))
             }
             if match == nil, case .unknown(let name) = host { throw Self.unknownHost(name) }
-            await api.respond(to: exchange)
+            self.leases.begin(exchange, bucketPath: bucketPath)
+            let isReused = isPublic ? try await self.leases.reuse(for: exchange) : false
+            if !isReused { await api.respond(to: exchange) }
         } catch {
             await api.refuse(error, exchange)
         }

@@ -59,7 +59,9 @@ package final class APIExchange {
 
     private let exchange: HTTPExchange
     /// The headers added to every response.
-    private var commonHeaders: HeaderBlock
+    private(set) var commonHeaders: HeaderBlock
+    /// What a content lease would need, or `nil` where there is no `LeaseTable`.
+    var leaseDraft: LeaseDraft?
 
     /// - Parameter bucket: The bucket that the host names, or `nil` for a path-style request.
     package init(
@@ -262,10 +264,13 @@ package final class APIExchange {
     /// Streams ranges of an object. An error after the response has started aborts the connection,
     /// so that the client can't mistake a truncated body for a complete one.
     ///
+    /// - Parameter use: How the request came by its content lease, if it has one.
     /// - Throws: `Refusal` if the first bytes can't be read.
     package func stream(
-        _ status: Status, _ headers: HeaderBlock, _ body: OutgoingRanges, of reader: ObjectReader
+        _ status: Status, _ headers: consuming HeaderBlock, _ body: OutgoingRanges,
+        of reader: ObjectReader, as use: LeaseUse? = nil
     ) async throws(Refusal) {
+        var headers = consume headers
         let parts: [MultipartRanges.Part]
         let suffix: [UInt8]
         switch body {
@@ -287,6 +292,7 @@ package final class APIExchange {
                 if position == 0 {
                     guard await self.mayRespond(status) else { return }
                     self.status = status
+                    headers.add(use, from: reader.tier)
                     try self.exchange.start(
                         OutgoingResponse(status, headers: headers), length: body.lengthBytes)
                 }

@@ -38,10 +38,12 @@ package enum ContentPolicy: Sendable {
     ///
     /// Firefox shows each part of a multipart response as a document with the part's own headers,
     /// and not every release applies the sandbox to it. So only S3 clients get such a type.
-    package func contentType(for wanted: String, request: RequestHead) -> String {
+    ///
+    /// - Parameter request: The request, or `nil` for one without `Authorization`.
+    package func contentType(for wanted: String, request: RequestHead?) -> String {
         guard self != .unrestricted, !Self.isHarmless(wanted),
             wanted.lowercased().utf8.firstRange(of: "multipart/".utf8) != nil,
-            request.headers.text("authorization")?.hasBytePrefix("AWS") != true
+            request?.headers.text("authorization")?.hasBytePrefix("AWS") != true
         else { return wanted }
         return "application/octet-stream"
     }

@@ -105,6 +105,12 @@ package struct CrossOriginGate: Sendable {
 
     package init(buckets: Buckets) { self.buckets = buckets }
 
+    /// Returns the bucket whose name a path begins with.
+    static func bucket(at path: ArraySlice<UInt8>) -> BucketName? {
+        PercentCoding.decode(path.prefix { $0 != UInt8(ascii: "/") })
+            .flatMap { String(validating: $0, as: UTF8.self) }.flatMap(BucketName.init)
+    }
+
     /// Responds to a preflight, which is never signed, or adds the CORS headers to the response of
     /// any other request.
     ///
@@ -116,8 +122,7 @@ package struct CrossOriginGate: Sendable {
     ) async throws(Refusal) -> Bool {
         let isPreflight = exchange.head.method == .options
         guard isPreflight || exchange.head.headers.contains("origin"),
-            let name = PercentCoding.decode(path.prefix { $0 != UInt8(ascii: "/") }),
-            let bucket = String(validating: name, as: UTF8.self).flatMap(BucketName.init)
+            let bucket = Self.bucket(at: path)
         else { return false }
         guard let request = CrossOriginRequest(exchange.head) else {
             throw Refusal(

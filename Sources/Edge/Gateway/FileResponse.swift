@@ -23,14 +23,16 @@ package enum FileResponse {
         to exchange: APIExchange, isDownload: Bool = false, mayCompress: Bool = false,
         modified stated: Timestamp? = nil, etag: String? = nil
     ) async throws(Refusal) {
-        drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
+        let audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
+        audit(exchange.auditAddress(exchange.clientAddress), 1, exchange.loop)
+        exchange.leaseDraft?.audit = audit
         guard let object = found.object, let tag = ObjectETag(etag ?? found.item.etag) else {
             throw Refusal(.noSuchKey)
         }
         var response = ObjectResponse()
         response.ranges = .several
         response.policy = .noScripts
-        response.overrides = [("cache-control", "private, no-cache")]
+        response.defaultMaxAge = 0
         response.mayCompress =
             mayCompress && (!isDownload || object.head.size <= Self.maxCompressedAttachmentBytes)
         if isDownload {
@@ -47,6 +49,10 @@ package enum FileResponse {
             // file.
             modified = stated ?? found.item.modified
             response.changed = found.item.updated
+        }
+        // A file's own lifetime mustn't let shared caches keep what needs a session or a password.
+        if exchange.leaseDraft?.reuse == nil, head.cacheControl(at: modified)?.mayStore == true {
+            response.overrides.append(("cache-control", "private, no-cache"))
         }
         drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)
         try await response.serve(

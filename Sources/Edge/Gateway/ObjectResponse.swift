@@ -5,10 +5,12 @@ import ObjectAccess
 import Primitives
 
 /// Serves GET and HEAD of an object for all APIs, including conditional and range requests.
-package struct ObjectResponse {
-    /// Headers that replace the stored ones, with lowercased names: S3's `response-…` parameters,
-    /// or a signed URL's `Cache-Control`.
+package struct ObjectResponse: Sendable {
+    /// Headers that replace the stored ones, with lowercased names: S3's `response-…` parameters.
     package var overrides: [(name: String, value: String)] = []
+    /// For how many seconds a browser may keep an object that has neither `Cache-Control` nor
+    /// `Expires`, or `nil` to say nothing.
+    package var defaultMaxAge: Int64?
     /// Whether to send `x-amz-version-id`.
     package var includesVersion = false
     /// Whether to send the stored checksums (`x-amz-checksum-mode: ENABLED`).
@@ -49,7 +51,7 @@ package struct ObjectResponse {
                 head = try await access.head(
                     object, version: self.version, age: self.age, deadline: exchange.deadline)
             } catch { throw Refusal(of: error) }
-            if let pending = try await self.begin(head, exchange) {
+            if let pending = try await self.begin(head, exchange, exchange.makeHeaders()) {
                 await exchange.respondToHead(
                     pending.status, pending.headers, length: pending.lengthBytes)
             }
@@ -61,13 +63,12 @@ package struct ObjectResponse {
                 object, version: self.version, age: self.age, on: exchange.loop,
                 deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
+        if self.part == nil, let table = exchange.leaseTable {
+            return try await table.serve(reader, self, to: exchange)
+        }
         let part = try await self.requestedPart(of: reader, exchange)
-        guard let pending = try await self.begin(reader.head, exchange, part) else { return }
-        if exchange.head.method == .head {
-            await exchange.respondToHead(
-                pending.status, pending.headers, length: pending.lengthBytes)
-        } else {
-            try await exchange.stream(pending.status, pending.headers, pending.body, of: reader)
+        try await self.send(reader.head, part, to: exchange, headers: exchange.makeHeaders()) {
+            reader
         }
     }
 
@@ -79,26 +80,48 @@ package struct ObjectResponse {
         _ version: FoundObject, in bucket: BucketName, of access: ObjectAccess,
         to exchange: APIExchange
     ) async throws(Refusal) {
-        guard let pending = try await self.begin(version.head, exchange) else { return }
+        func open() async throws(Refusal) -> ObjectReader {
+            do throws(AccessError) {
+                return try await access.read(
+                    version, in: bucket, on: exchange.loop, deadline: exchange.deadline)
+            } catch { throw Refusal(of: error) }
+        }
+        if let table = exchange.leaseTable {
+            return try await table.serve(try await open(), self, to: exchange)
+        }
+        try await self.send(version.head, to: exchange, headers: exchange.makeHeaders(), open)
+    }
+
+    /// Evaluates the request against a version, and responds.
+    ///
+    /// - Parameters:
+    ///   - headers: The initial headers.
+    ///   - use: How the request came by its content lease, if it has one.
+    ///   - open: Returns a reader of the version. It is called only if the content is needed.
+    func send(
+        _ head: ObjectHead, _ part: RequestedPart? = nil, to exchange: APIExchange,
+        headers: consuming HeaderBlock, as use: LeaseUse? = nil,
+        _ open: () async throws(Refusal) -> ObjectReader
+    ) async throws(Refusal) {
+        guard var pending = try await self.begin(head, exchange, headers, part, use) else { return }
         if exchange.head.method == .head, pending.coding == nil {
+            pending.headers.add(use, from: .memory)
             return await exchange.respondToHead(
                 pending.status, pending.headers, length: pending.lengthBytes)
         }
-        let reader: ObjectReader
-        do throws(AccessError) {
-            reader = try await access.read(
-                version, in: bucket, on: exchange.loop, deadline: exchange.deadline)
-        } catch { throw Refusal(of: error) }
+        let reader = try await open()
+        reader.mayStore = head.cacheControl(at: head.modified)?.mayStore ?? true
         guard pending.coding == nil else {
-            return try await self.sample(reader, version.head.etag, pending, exchange)
+            return try await self.sample(reader, head.etag, pending, exchange, use)
         }
-        try await exchange.stream(pending.status, pending.headers, pending.body, of: reader)
+        try await exchange.stream(
+            pending.status, pending.headers, pending.body, of: reader, as: use)
     }
 
     /// Sends a whole object, compressed unless its first bytes look random.
     private func sample(
         _ reader: ObjectReader, _ etag: ObjectETag, _ pending: PendingResponse,
-        _ exchange: APIExchange
+        _ exchange: APIExchange, _ use: LeaseUse?
     ) async throws(Refusal) {
         func read() async throws(Refusal) -> ArraySlice<UInt8>? {
             do throws(AccessError) { return try await reader.next() } catch {
@@ -110,6 +133,7 @@ package struct ObjectResponse {
             first?.withUnsafeBytes(Compressibility.looksRandom) == true ? nil : pending.coding
         var headers = pending.headers
         headers.add(etag: etag.with(coding))
+        headers.add(use, from: reader.tier)
         try await exchange.stream(.ok, headers, lengthBytes: pending.lengthBytes, as: coding) {
             () throws(Refusal) in
             if let first = first.take() { return first }
@@ -177,21 +201,41 @@ package struct ObjectResponse {
     /// A response that is complete except for its body.
     private struct PendingResponse {
         let status: Status
-        let headers: HeaderBlock
+        var headers: HeaderBlock
         let body: OutgoingRanges
         /// The coding to use if the content is compressible. The headers then lack the ETag.
         let coding: ContentCoding?
         var lengthBytes: UInt64 { self.body.lengthBytes }
     }
 
-    /// Evaluates conditions and ranges. Returns `nil` if it has already responded with 304.
-    private func begin(
-        _ head: ObjectHead, _ exchange: APIExchange, _ part: RequestedPart? = nil
-    ) async throws(Refusal) -> PendingResponse? {
+    /// Throws `.noSuchVersion` unless the client may read this version.
+    func checkVersion(of head: ObjectHead) throws(Refusal) {
         if let only = self.onlyVersion, only != Array(head.version.description.utf8) {
             throw Refusal(.noSuchVersion)
         }
-        var headers = exchange.makeHeaders()
+    }
+
+    /// Returns the headers that `begin` adds for a GET without conditions, ranges, `Authorization`
+    /// and `Accept-Encoding`.
+    func wholeHeaders(of head: ObjectHead) -> HeaderBlock {
+        var headers = HeaderBlock()
+        if self.isCompressible(head) { headers.addChecked("Vary", "Accept-Encoding") }
+        let type = self.policy.contentType(for: self.contentType(of: head), request: nil)
+        if let sandbox = self.policy.sandbox(for: type) {
+            headers.addChecked("Content-Security-Policy", sandbox)
+        }
+        headers.add(etag: head.etag)
+        self.describe(head, isWhole: true, in: &headers, contentType: type)
+        return headers
+    }
+
+    /// Evaluates conditions and ranges. Returns `nil` if it has already responded with 304.
+    private func begin(
+        _ head: ObjectHead, _ exchange: APIExchange, _ headers: consuming HeaderBlock,
+        _ part: RequestedPart? = nil, _ use: LeaseUse? = nil
+    ) async throws(Refusal) -> PendingResponse? {
+        try self.checkVersion(of: head)
+        var headers = consume headers
         let (coding, etag) = self.negotiate(head, exchange, &headers)
         let plan = try ReadPlan(
             exchange.head.method, exchange.head.headers, head, etag: etag, ranges: self.ranges,
@@ -221,6 +265,7 @@ package struct ObjectResponse {
             addSandbox(for: type)
             headers.add(etag: etag)
             self.describeUnmodified(head, in: &headers)
+            headers.add(use, from: .memory)
             await exchange.respond(.notModified, headers)
             return nil
         case .preconditionFailed: throw Refusal(.preconditionFailed)
@@ -241,6 +286,12 @@ package struct ObjectResponse {
             coding: coding)
     }
 
+    func isCompressible(_ head: ObjectHead) -> Bool {
+        self.mayCompress && head.size >= Compressibility.minBodyBytes
+            && !Compressibility.isCompressed(type: self.contentType(of: head))
+            && !head.attributes.headers.contains { $0.name == "content-encoding" }
+    }
+
     /// Returns the coding to try, and the ETag against which conditions are evaluated.
     ///
     /// Each coding has its own ETag, and a condition may name any of them. Ranges address only the
@@ -249,11 +300,9 @@ package struct ObjectResponse {
         _ head: ObjectHead, _ exchange: APIExchange, _ headers: inout HeaderBlock
     ) -> (coding: ContentCoding?, etag: ObjectETag) {
         // A link's download limit counts the bytes that are sent.
-        guard self.mayCompress, exchange.admitDownload == nil,
-            head.size >= Compressibility.minBodyBytes,
-            !Compressibility.isCompressed(type: self.contentType(of: head)),
-            !head.attributes.headers.contains(where: { $0.name == "content-encoding" })
-        else { return (nil, head.etag) }
+        guard self.isCompressible(head), exchange.admitDownload == nil else {
+            return (nil, head.etag)
+        }
         headers.addChecked("Vary", "Accept-Encoding")
         let request = exchange.head.headers
         guard !request.contains("range") else { return (nil, head.etag) }
@@ -288,6 +337,12 @@ package struct ObjectResponse {
         for (name, value) in self.overrides where name != "content-type" {
             headers.addChecked(name, value)
         }
+        guard let seconds = self.defaultMaxAge,
+            !stored.contains(where: { $0.name == "cache-control" || $0.name == "expires" }),
+            !self.overrides.contains(where: { $0.name == "cache-control" })
+        else { return }
+        headers.addChecked(
+            "Cache-Control", seconds > 0 ? "private, max-age=\(seconds)" : "private, no-cache")
     }
 
     private static let defaultContentType = "binary/octet-stream"

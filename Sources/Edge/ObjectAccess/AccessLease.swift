@@ -87,13 +87,25 @@ package final class AccessLease: Sendable {
         }
     }
 
+    /// Takes over the checks of another request with the same credentials, which have just passed.
+    package func adoptChecks(of other: AccessLease) {
+        let known = other.state.withLock { $0 }
+        self.state.withLock { state in
+            state.credential = known.credential
+            state.readPermission = known.readPermission
+            state.afterWait = known.afterWait
+            state.gracePeriod = known.gracePeriod
+        }
+    }
+
     /// Runs the checks again if they are due.
     ///
+    /// - Parameter slack: How long before that they run already, for a caller that polls.
     /// - Throws: `.forbidden` once any check has failed, even if access is granted again;
     ///   `.unavailable` if metadata hasn't responded within the grace period and the stall timeout.
-    package func validate() async throws(AccessError) {
+    package func validate(slack: Duration = .zero) async throws(AccessError) {
         let now = self.loop.now
-        let due = self.state.withLock { $0.isRevoked || now >= $0.nextCheck ? $0 : nil }
+        let due = self.state.withLock { $0.isRevoked || now + slack >= $0.nextCheck ? $0 : nil }
         guard let due else { return }
         guard !due.isRevoked else { throw .forbidden }
         let mayContinue = now + MetadataOutage.timeout < due.confirmed + due.gracePeriod
@@ -117,8 +129,13 @@ package final class AccessLease: Sendable {
     /// - Throws: `.forbidden` if a check has failed, or `.unavailable` if one has no answer.
     package func confirm(by deadline: Instant) async throws(AccessError) {
         let now = self.loop.now
-        let due = self.state.withLock { $0.isRevoked || now >= $0.nextConfirmation ? $0 : nil }
-        guard let due else { return }
+        guard self.state.withLock({ $0.isRevoked || now >= $0.nextConfirmation }) else { return }
+        try await self.recheck(by: deadline)
+    }
+
+    /// Like `confirm`, but whether or not the checks are due.
+    package func recheck(by deadline: Instant) async throws(AccessError) {
+        let (now, due) = (self.loop.now, self.state.withLock { $0 })
         guard !due.isRevoked else { throw .forbidden }
         if let failure = try await self.run([due.afterWait] + due.checks, by: deadline) {
             throw .unavailable("could not revalidate access: \(failure)")

@@ -90,10 +90,8 @@ extension SignedURLAPI {
         }
         self.links.allowed()
         var response = ObjectResponse()
-        response.overrides =
-            try Self.overrides(head.query, claim.coverage(of: request, by: policy)) + [
-                ("cache-control", Self.cacheControl(until: policy.expirySeconds, now))
-            ]
+        response.overrides = try Self.overrides(head.query, claim.coverage(of: request, by: policy))
+        response.defaultMaxAge = Self.maxAge(until: policy.expirySeconds, now)
         response.age = .bounded
         response.ranges = .several
         try await response.serve(

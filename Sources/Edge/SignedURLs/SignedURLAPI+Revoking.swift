@@ -40,6 +40,7 @@ extension SignedURLAPI {
                 revoked, in: bucket, deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
         self.scopes.forget(bucket)
+        exchange.dropLeases(in: bucket)
         guard outcome == .revoked else {
             throw Refusal(
                 .invalidRequest,
@@ -64,6 +65,7 @@ extension SignedURLAPI {
                 into: bucket, deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
         self.scopes.forget(bucket)
+        exchange.dropLeases(in: bucket)
         await Self.respond(["revoked": "all", "bucket": .text(bucket.text)], to: exchange)
     }
 

@@ -110,7 +110,7 @@ package final class SignedURLAPI: EdgeAPI {
         case .get, .head:
             let now = self.environment.wallClock
             var response = ObjectResponse()
-            response.overrides = [("cache-control", Self.cacheControl(of: link.policy, now))]
+            response.defaultMaxAge = Self.maxAge(until: link.policy.expirySeconds, now)
             response.onlyVersion = link.policy.version
             response.age = .bounded
             response.ranges = .several
@@ -154,19 +154,13 @@ package final class SignedURLAPI: EdgeAPI {
         return link
     }
 
-    /// The maximum time for which a client may cache a response, and so outlast a revocation.
-    /// Caching never extends past the link's expiry.
+    /// The maximum time for which a client may cache a response, and so outlast a revocation,
+    /// unless the object has its own `Cache-Control`.
     package static let maxAgeSeconds: Int64 = 60
-    private static let longestCacheControl = "private, max-age=\(maxAgeSeconds)"
 
-    package static func cacheControl(of policy: LinkPolicy, _ now: Timestamp) -> String {
-        Self.cacheControl(until: policy.expirySeconds, now)
-    }
-
-    static func cacheControl(until expirySeconds: Int64, _ now: Timestamp) -> String {
-        let rest = max(0, expirySeconds - now.seconds)
-        return rest >= Self.maxAgeSeconds
-            ? Self.longestCacheControl : "private, max-age=\(rest)"
+    /// Returns for how many seconds a client may cache a response. That ends when the link expires.
+    package static func maxAge(until expirySeconds: Int64, _ now: Timestamp) -> Int64 {
+        min(Self.maxAgeSeconds, max(0, expirySeconds - now.seconds))
     }
 
     package static func target(

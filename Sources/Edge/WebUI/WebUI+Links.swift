@@ -86,7 +86,7 @@ extension WebUI {
                 path, in: drive, for: subject, withBytes: true, deadline: exchange.deadline)
         }
         guard found.place.isPresent else { throw Self.linkNotFound }
-        let isBrowser = exchange.head.headers.text("accept")?.contains("text/html") == true
+        let isBrowser = exchange.head.acceptsHTML
         let query = exchange.head.query.map { String(decoding: $0, as: UTF8.self) }
         if query?.hasPrefix("archive") == true, found.item.isFolder {
             return try await self.countingDownload(by: link, exchange) { () async throws(Refusal) in
@@ -199,7 +199,7 @@ extension WebUI {
             throw Refusal(.noSuchKey, "This file has no thumbnail")
         }
         var response = ObjectResponse()
-        response.overrides = [("cache-control", "private, max-age=86400")]
+        response.defaultMaxAge = 86_400
         try await response.serve(thumbnail, in: drive, of: self.drives.objects, to: exchange)
     }
 
@@ -317,8 +317,10 @@ extension WebUI {
         var isWrong = false
         if exchange.head.method == .post {
             let password = try await Self.password(in: exchange)
+            // A cache node could state another client for every guess.
             let verdict = await self.drives.linkPasswords.check(
-                password, record, of: link, from: exchange.clientAddress)
+                password, record, of: link,
+                from: exchange.cacheNode?.address ?? exchange.clientAddress)
             switch verdict {
             case .right(let key):
                 return await Self.redirect(to: "/s/\(secret)", exchange) { headers in

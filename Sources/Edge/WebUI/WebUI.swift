@@ -54,7 +54,7 @@ package struct WebUI: EdgeAPI {
     private static func isBrowserAtRoot(_ head: RequestHead) -> Bool {
         head.path.elementsEqual("/".utf8) && head.method == .get && head.query == nil
             && !head.headers.contains("authorization")
-            && head.headers.text("accept")?.contains("text/html") == true
+            && head.acceptsHTML
     }
 
     package func respond(to exchange: APIExchange) async {

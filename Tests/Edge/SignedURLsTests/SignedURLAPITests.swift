@@ -85,13 +85,7 @@ import Testing
     func `a response is cacheable for a minute and never past the link's expiry`(
         now: Int64, expected: Int64
     ) {
-        let policy = LinkPolicy(
-            id: LinkID(1), keyID: LinkKeyID(1), methods: .read,
-            path: .exact(Array("photos/a".utf8)), notBeforeSeconds: 0, expirySeconds: 1_100,
-            epochs: LinkEpochs(bucket: Epoch(0), creator: Epoch(0)))
-        #expect(
-            SignedURLAPI.cacheControl(of: policy, Timestamp(milliseconds: now * 1_000))
-                == "private, max-age=\(expected)")
+        #expect(SignedURLAPI.maxAge(until: 1_100, Timestamp(milliseconds: now * 1_000)) == expected)
     }
 
     @Test func `a link to a bucket opens no later bucket of the same name`() throws {

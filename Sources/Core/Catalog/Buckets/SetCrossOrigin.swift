@@ -26,6 +26,7 @@ package struct SetCrossOrigin: Command {
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         entry.setBucket(self.bucket, bucket.with(crossOrigin: self.rules))
+        entry.invalidateAccess(to: self.bucket)
         return .crossOriginSet
     }
 }

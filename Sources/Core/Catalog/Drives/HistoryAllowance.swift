@@ -70,6 +70,7 @@ struct HistoryAllowance {
         self.recharge(from: version.chargedBytes, to: 0)
         try entry.manifests.releaseManifest(of: head, in: self.tree.name)
         try entry.slotRows.set(FileVersionRows.self, key, to: nil)
+        entry.invalidateAccess(to: self.tree.name)
         guard !head.isInline,
             let row = try entry.view.scan(rows, CatalogKeys.fileVersions(after: key)).next()
         else { return }

@@ -19,6 +19,7 @@ package struct RemoveLinkKey: Command {
             try entry.secrets.count(present.wrappedPrivateKey, isAdded: false)
         }
         entry.delete(CatalogFamilies.rows, CatalogKeys.linkKey(self.id))
+        entry.invalidate(.linkKeys)
         return .linkKeyRemoved
     }
 }

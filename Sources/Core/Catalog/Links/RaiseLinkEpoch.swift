@@ -23,6 +23,7 @@ package struct RaiseLinkEpoch: Command {
         try entry.links.deleteRevokedLinks(of: self.bucket)
         let epoch = entry.version
         entry.setBucket(self.bucket, bucket.with(links: BucketLinks(epoch: epoch)))
+        entry.invalidateAccess(to: self.bucket)
         return .linkEpochRaised(epoch)
     }
 }

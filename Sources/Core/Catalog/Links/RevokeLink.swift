@@ -45,6 +45,7 @@ package struct RevokeLink: Command {
         let links = BucketLinks(
             epoch: bucket.links.epoch, revision: entry.version, revokedCount: count + 1)
         entry.setBucket(self.bucket, bucket.with(links: links))
+        entry.invalidateAccess(to: self.bucket)
         return .linkRevoked
     }
 }

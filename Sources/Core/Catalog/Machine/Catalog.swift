@@ -126,6 +126,11 @@ package enum Invalidation: Equatable, Sendable {
     case bucket(BucketName)
     /// The drive's contents changed.
     case drive(BucketName)
+    /// Something that was readable in a bucket or drive, or by the user who has that name, may no
+    /// longer be: a link, session, old version, CORS rule or account has changed.
+    case access(BucketName)
+    /// A key that verifies signed URLs was removed.
+    case linkKeys
     /// The group gained or lost these slots, so its cached answers about them must be dropped.
     case slots(SlotRange)
 }

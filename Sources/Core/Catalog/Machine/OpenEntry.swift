@@ -273,6 +273,11 @@ package final class OpenEntry {
         self.output.invalidations.append(invalidation)
     }
 
+    /// Drops the leases in a bucket or drive. A command may call it for each of many rows.
+    func invalidateAccess(to name: BucketName) {
+        if self.output.invalidations.last != .access(name) { self.invalidate(.access(name)) }
+    }
+
     // Cached rows.
 
     /// Returns an S3 bucket. Returns `nil` for a drive, so that object commands can't modify one.

@@ -46,6 +46,7 @@ package struct ChangeDriveLink: DriveCommand {
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
         try entry.slotRows.set(DriveLinkRows.self, key, to: link.encoded)
+        entry.invalidateAccess(to: self.drive)
         return try tree.report(item, in: found.folders, for: self.subject, as: .linkChanged)
     }
 }

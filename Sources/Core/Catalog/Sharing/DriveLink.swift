@@ -157,6 +157,7 @@ package struct DeleteDriveLink: Command {
         let found = try entry.view.drive(self.drive).find(ItemPath(from: link.item.number))
         guard try self.mayDelete(link, to: found.items, entry) else { return .noSuchLink }
         try entry.slotRows.set(DriveLinkRows.self, key, to: nil)
+        entry.invalidateAccess(to: self.drive)
         if let item = found.item, let tree = try entry.tree(of: self.drive) {
             try entry.audit(
                 .linkDeleted, by: self.subject, item: item.number, name: tree.title(of: item),

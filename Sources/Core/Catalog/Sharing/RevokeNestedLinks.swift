@@ -54,6 +54,7 @@ package struct RevokeNestedLinks: Command {
                 DriveLinkRows.self, CatalogKeys.driveLink(link.token, in: drive.slot), to: nil)
         }
         if !links.isEmpty {
+            entry.invalidateAccess(to: drive)
             try entry.audit(
                 .linkDeleted, by: self.subject, item: item.number, name: tree.title(of: item),
                 in: drive, count: UInt32(links.count))

@@ -64,6 +64,7 @@ extension OpenEntry {
         try self.slotRows.set(
             UserRows.self, CatalogKeys.user(user.name), to: user.encoded)
         self.wakeClients(of: user.name)
+        self.invalidateAccess(to: user.name.drive)
     }
 
     /// Wakes a user's long polls and WebSockets, which then check their credentials again.

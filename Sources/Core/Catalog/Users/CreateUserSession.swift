@@ -73,6 +73,7 @@ package struct CreateUserSession: Command {
     static func delete(_ session: UserSession, in entry: OpenEntry) throws(StoreError) {
         let key = CatalogKeys.userSession(session.token, of: session.user.slot)
         try entry.slotRows.set(UserSessionRows.self, key, to: nil)
+        entry.invalidateAccess(to: session.user.drive)
     }
 }
 

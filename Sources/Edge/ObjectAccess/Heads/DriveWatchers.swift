@@ -34,7 +34,7 @@ package final class DriveWatchers: Sendable {
     init(_ cluster: ClusterClient, _ heads: HeadCache) {
         self.cluster = cluster
         self.heads = heads
-        heads.watch { [weak self] update in self?.heard(update) }
+        heads.watch { [weak self] update, _ in self?.heard(update) }
     }
 
     /// Starts watching drives. Every later change is reported until the caller calls `end`.

@@ -26,8 +26,8 @@ final class HeadCache: Sendable {
     private static let idleTime: Duration = .seconds(60)
     /// The timeout for one read index request.
     private static let roundTimeout: Duration = .seconds(2)
-    /// How often the cache is revalidated while it serves reads with bounded staleness.
-    private static let refreshAge: Duration = .seconds(1)
+    /// How often a group is confirmed while it serves reads with bounded staleness.
+    private static let refreshAge: Duration = .milliseconds(500)
 
     private typealias RoundWaiter = UnsafeContinuation<Result<LogIndex, ClusterError>, Never>
 
@@ -46,14 +46,14 @@ final class HeadCache: Sendable {
         var cache: FollowedCache<ObjectName, CurrentObject>
         var groups: [GroupID: Group] = [:]
         var lastFollower: UInt64 = 0
-        /// Also receives every update.
-        var observer: (@Sendable (InvalidationUpdate) -> Void)?
+        /// These also receive every update.
+        var observers: [@Sendable (InvalidationUpdate, GroupID) -> Void] = []
     }
 
     private let environment: any Environment
     private let cluster: ClusterClient
     private let counters: HeadCounters
-    private let boundedAge: Duration
+    let boundedAge: Duration
     private let state: Mutex<State>
 
     init(
@@ -76,19 +76,15 @@ final class HeadCache: Sendable {
         _ object: HashedObject, in group: GroupID, withContent: Bool
     ) -> CurrentObject? {
         let now = self.environment.now
-        let (found, isDue) = self.state.withLock { state -> (CurrentObject?, Bool) in
+        let found = self.state.withLock { state -> CurrentObject? in
             guard let confirmed = state.cache.confirmedTime(of: group),
                 now - confirmed < self.boundedAge,
                 let found = state.cache.find(object.name, object.hashes, in: group)?.value,
                 found.hasContent || !withContent
-            else { return (nil, false) }
-            let isDue =
-                now - confirmed >= Self.refreshAge
-                && state.groups[group].map { !$0.isRefreshing } ?? false
-            if isDue { state.groups[group]?.isRefreshing = true }
-            return (found, isDue)
+            else { return nil }
+            self.refresh(group, confirmedAt: confirmed, now: now, &state)
+            return found
         }
-        if isDue { self.cluster.loop.spawn { await self.refresh(group) } }
         return self.counted(found)
     }
 
@@ -162,8 +158,22 @@ final class HeadCache: Sendable {
     }
 
     /// Registers an observer for the invalidations of all followed groups.
-    func watch(_ observer: @escaping @Sendable (InvalidationUpdate) -> Void) {
-        self.state.withLock { $0.observer = observer }
+    func watch(_ observer: @escaping @Sendable (InvalidationUpdate, GroupID) -> Void) {
+        self.state.withLock { $0.observers.append(observer) }
+    }
+
+    /// See `GroupStreams.confirmedTime`.
+    func confirmedTime(of groups: [GroupID]) -> Instant? {
+        let now = self.environment.now
+        return self.state.withLock { state in
+            var oldest: Instant? = now
+            for group in groups {
+                let confirmed = state.cache.confirmedTime(of: group)
+                self.refresh(group, confirmedAt: confirmed, now: now, &state)
+                oldest = oldest.flatMap { oldest in confirmed.map { min($0, oldest) } }
+            }
+            return oldest
+        }
     }
 
     /// Follows a group for at least `idleTime`, even if no request uses it.
@@ -217,19 +227,34 @@ final class HeadCache: Sendable {
         }
     }
 
-    /// Gets a read index and waits for the stream to reach it, so that reads with bounded staleness
-    /// can keep using the cache.
-    private func refresh(_ group: GroupID) async {
-        defer { self.state.withLock { $0.groups[group]?.isRefreshing = false } }
+    /// Confirms a group in the background if that is due, so that reads with bounded staleness can
+    /// keep using the cache.
+    private func refresh(
+        _ group: GroupID, confirmedAt confirmed: Instant?, now: Instant, _ state: inout State
+    ) {
+        guard confirmed.map({ now - $0 >= Self.refreshAge }) ?? true,
+            state.groups[group]?.isRefreshing != true
+        else { return }
+        self.use(group, at: now, &state)
+        state.groups[group]?.isRefreshing = true
+        self.cluster.loop.spawn {
+            _ = await self.catchUp(with: group)
+            self.state.withLock { $0.groups[group]?.isRefreshing = false }
+        }
+    }
+
+    /// Gets a read index, and returns whether the stream has reached it in time.
+    func catchUp(with group: GroupID) async -> Bool {
         let index: LogIndex
         do throws(ClusterError) {
-            index = try await self.readIndex(
-                of: group, deadline: self.environment.now + Self.roundTimeout)
-        } catch { return }
-        guard let waiters = self.state.withLock({ $0.groups[group]?.waiters }) else { return }
-        if await !waiters.wait(for: index, atMost: Self.timeout, on: self.cluster.loop) {
-            self.streamLags(group)
+            index = try await self.readIndex(of: group, deadline: self.environment.now)
+        } catch { return false }
+        guard let waiters = self.state.withLock({ $0.groups[group]?.waiters }) else { return false }
+        if await waiters.wait(for: index, atMost: Self.timeout, on: self.cluster.loop) {
+            return true
         }
+        self.streamLags(group)
+        return false
     }
 
     // MARK: Streams
@@ -323,13 +348,13 @@ final class HeadCache: Sendable {
     }
 
     private func heard(_ update: InvalidationUpdate, of group: GroupID) {
-        let (wasReset, through, waiters, observer) = self.state.withLock { state in
+        let (wasReset, through, waiters, observers) = self.state.withLock { state in
             let wasReset = state.cache.apply(update, of: group)
             return (
-                wasReset, state.cache.through(group), state.groups[group]?.waiters, state.observer
+                wasReset, state.cache.through(group), state.groups[group]?.waiters, state.observers
             )
         }
-        observer?(update)
+        for observer in observers { observer(update, group) }
         if wasReset { self.counters.streamResets.add() }
         waiters?.reached(through)
     }

@@ -1,0 +1,67 @@
+import Catalog
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+import Signing
+
+/// What an edge collects about a request, in case that it ends in a lease.
+struct LeaseDraft {
+    /// The arguments of `allowReuse`.
+    struct Reuse: Sendable {
+        let until: Timestamp?
+        let network: IPNetwork?
+        let tags: [LeaseTag]
+        let age: ReadAge
+    }
+
+    /// Records reads in the audit log.
+    typealias Audit = @Sendable (_ address: String, _ count: UInt32, any EventLoop) -> Void
+
+    let table: LeaseTable
+    /// When the API began its lookups.
+    let began: Instant
+    /// The length of the headers that all responses had before the API added its own.
+    let commonHeaderBytes: Int
+    /// The part of the path that begins with the name of the bucket whose CORS rules apply.
+    let bucketPath: ArraySlice<UInt8>?
+    var reuse: Reuse?
+    var audit: Audit?
+}
+
+extension APIExchange {
+    /// Declares that the response to this GET may serve later requests with the same `ReuseKey`,
+    /// without the API. Call it before `ObjectResponse.serve`, and only if all credentials are in
+    /// the URL and no other header has influenced the API.
+    ///
+    /// - Parameters:
+    ///   - until: When the URL or its session expires, or `nil` if neither does.
+    ///   - network: The only clients that may use the URL, or `nil` for all.
+    ///   - tags: All that the authorization and the content depend on.
+    ///   - age: With `.current`, an edge asks the groups for a read index before each reuse. Cache
+    ///     nodes never do.
+    package func allowReuse(
+        until: Timestamp?, network: IPNetwork? = nil, tags: [LeaseTag], age: ReadAge = .bounded
+    ) {
+        self.leaseDraft?.reuse = .init(until: until, network: network, tags: tags, age: age)
+    }
+
+    /// Drops this edge's leases in a bucket at once, after this request has revoked links. Other
+    /// edges do so when they get the invalidation.
+    package func dropLeases(in bucket: BucketName) { self.leaseDraft?.table.drop(in: bucket) }
+
+    /// The table that makes a lease of this request's content, or `nil` if it gets none.
+    var leaseTable: LeaseTable? {
+        // A response to HEAD has no body for a lease, and a download limit counts bytes.
+        guard self.leaseDraft?.reuse != nil || self.cacheNode != nil, self.head.method == .get,
+            self.admitDownload == nil
+        else { return nil }
+        return self.leaseDraft?.table
+    }
+
+    /// Returns a client's address for the audit log, with that of the cache node that stated it.
+    func auditAddress(_ client: String) -> String {
+        self.cacheNode.map { "\(client) via \($0.address)" } ?? client
+    }
+}

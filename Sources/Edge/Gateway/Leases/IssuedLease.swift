@@ -1,0 +1,73 @@
+import CachePolicy
+import Catalog
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
+import Synchronization
+
+/// What an edge remembers about a lease.
+final class IssuedLease: Sendable {
+    /// The terms of a reusable lease.
+    struct Terms: Sendable {
+        let reuse: LeaseDraft.Reuse
+        let lifetime: Duration
+        /// The groups whose streams announce `hashes`.
+        let groups: [GroupID]
+        /// The invalidations that drop the lease. There is at least one.
+        let hashes: [NameHash]
+        /// Those of `hashes` that concern values which the request may have found in a `TTLCache`.
+        let accessHashes: [NameHash]
+    }
+
+    /// The state of a cache node's transfers.
+    struct Transfers: Sendable {
+        var lastActive: Instant
+        var isValidating = false
+        var isRevoked = false
+        /// The chunks that were asked for last. Loading others may take a query.
+        var run: ChunkRun?
+    }
+
+    /// An allowance for the checks, the index and the list of chunks.
+    private static let overheadBytes = 3_072
+
+    let key: LeaseIndex.Key
+    /// The order of issue.
+    let number: UInt64
+    let issued: Instant
+    let response: ReadyResponse
+    let content: ReadableContent
+    /// The checks that authorized the request.
+    let access: AccessLease
+    let audit: LeaseDraft.Audit?
+    /// The terms of reuse, or `nil` if the lease serves one request.
+    let terms: Terms?
+    let sizeBytes: Int
+    let transfers: Mutex<Transfers>
+
+    init(
+        _ key: LeaseIndex.Key, number: UInt64, _ response: ReadyResponse,
+        _ content: ReadableContent,
+        terms: Terms?, for exchange: APIExchange
+    ) {
+        self.key = key
+        self.number = number
+        self.issued = exchange.loop.now
+        self.response = response
+        self.content = content
+        // The request's own lease would retain its connection.
+        self.access = AccessLease(on: exchange.loop)
+        self.access.adoptChecks(of: exchange.lease)
+        self.audit = exchange.leaseDraft?.audit
+        self.terms = terms
+        self.transfers = Mutex(Transfers(lastActive: self.issued))
+        let contentBytes =
+            switch content {
+            case .inline(let bytes): bytes.count
+            case .chunks: Int(min(response.head.size >> 15, 1 << 16))
+            }
+        self.sizeBytes =
+            Self.overheadBytes + response.sizeBytes + 2 * exchange.head.target.count + contentBytes
+    }
+}

@@ -1,0 +1,121 @@
+import CachePolicy
+import Primitives
+
+/// An edge's leases, by their keys and by the invalidations that drop them. It does no I/O.
+struct LeaseIndex: Sendable {
+    enum Key: Hashable, Sendable {
+        /// A lease for the edge's own clients.
+        case request(ReuseKey)
+        /// A lease of a cache node.
+        case id(LeaseID, NodeID)
+    }
+
+    /// The drops that a cache node hasn't acknowledged.
+    private struct Feed: Sendable {
+        var sequence: UInt64 = 0
+        /// The last drops, which end at `sequence`.
+        var dropped: [LeaseID] = []
+    }
+
+    /// A cache node that is further behind gets a gap.
+    static let maxPendingDrops = 16_384
+    private static let historySlots = 16_384
+
+    let epoch: UInt64
+    private var leases: SieveCache<Key, IssuedLease>
+    /// The reusable leases under each of their hashes, by their numbers.
+    private var watched: [NameHash: [UInt64: IssuedLease]] = [:]
+    /// When each hash was last invalidated. Hashes share slots, which errs on the safe side.
+    private var history = [Instant?](repeating: nil, count: Self.historySlots)
+    private var feeds: [NodeID: Feed] = [:]
+    /// The nodes whose feeds have grown, for the caller to take.
+    var changedFeeds: Set<NodeID> = []
+
+    init(capacityBytes: Int, epoch: UInt64) {
+        self.leases = SieveCache(capacityBytes: capacityBytes)
+        self.epoch = epoch
+    }
+
+    mutating func find(_ key: Key) -> IssuedLease? { self.leases.value(for: key) }
+
+    /// Adds a lease, and drops those that it replaces or evicts.
+    mutating func insert(_ lease: IssuedLease) {
+        if let old = self.leases.peek(lease.key) { self.drop(old) }
+        while self.leases.sizeBytes + lease.sizeBytes > self.leases.capacityBytes,
+            let evicted = self.leases.evict()
+        {
+            self.drop(evicted)
+        }
+        self.leases.insert(lease, for: lease.key, sizeBytes: lease.sizeBytes)
+        for hash in lease.terms?.hashes ?? [] {
+            self.watched[hash, default: [:]][lease.number] = lease
+        }
+    }
+
+    /// Returns whether a lease is reusable and hasn't been dropped.
+    func isWatched(_ lease: IssuedLease) -> Bool {
+        lease.terms?.hashes.first.flatMap { self.watched[$0]?[lease.number] } != nil
+    }
+
+    /// Ends the reuse of a lease. That of a cache node remains for its transfers in progress.
+    mutating func drop(_ lease: IssuedLease) {
+        guard self.isWatched(lease) else { return }
+        for hash in lease.terms?.hashes ?? [] {
+            self.watched[hash]?[lease.number] = nil
+            if self.watched[hash]?.isEmpty == true { self.watched[hash] = nil }
+        }
+        switch lease.key {
+        case .request: self.leases.remove(lease.key)
+        case .id(let id, let node): self.announce(id, to: node)
+        }
+    }
+
+    // MARK: Invalidations
+
+    /// Drops the leases under a hash, and remembers the time for those that are being issued.
+    mutating func invalidate(_ hash: NameHash, at now: Instant) {
+        self.history[Self.slot(of: hash)] = now
+        guard let leases = self.watched[hash]?.values.sorted(by: { $0.number < $1.number }) else {
+            return
+        }
+        for lease in leases { self.drop(lease) }
+    }
+
+    /// Returns whether any of the hashes may have been invalidated at or after a time.
+    func wasInvalidated(_ hashes: [NameHash], since start: Instant) -> Bool {
+        hashes.contains { hash in self.history[Self.slot(of: hash)].map { $0 >= start } ?? false }
+    }
+
+    private static func slot(of hash: NameHash) -> Int {
+        Int(hash.rawValue % UInt64(Self.historySlots))
+    }
+
+    // MARK: Feeds
+
+    /// Appends a lease to a cache node's feed.
+    mutating func announce(_ id: LeaseID, to node: NodeID) {
+        if self.feeds[node]?.dropped.count == Self.maxPendingDrops {
+            self.feeds[node]?.dropped = []
+        }
+        self.feeds[node, default: Feed()].sequence += 1
+        self.feeds[node]?.dropped.append(id)
+        self.changedFeeds.insert(node)
+    }
+
+    func position(of node: NodeID) -> FeedPosition {
+        FeedPosition(epoch: self.epoch, sequence: self.feeds[node]?.sequence ?? 0)
+    }
+
+    /// Returns the drops after a position, and forgets those before it.
+    mutating func feed(of node: NodeID, after known: FeedPosition) -> FeedResponse {
+        var response = FeedResponse(position: self.position(of: node))
+        let pending = self.feeds[node]?.dropped ?? []
+        let (count, isAhead) = response.position.sequence.subtractingReportingOverflow(
+            known.sequence)
+        response.hasGap = known.epoch != self.epoch || isAhead || count > UInt64(pending.count)
+        guard !response.hasGap else { return response }
+        response.dropped = Array(pending.suffix(Int(count)))
+        self.feeds[node]?.dropped = response.dropped
+        return response
+    }
+}

@@ -1,0 +1,226 @@
+import Catalog
+import ClusterClient
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+import Signing
+import Synchronization
+import Wire
+
+/// The calls by which cache nodes fetch the content of their leases, and follow their drops.
+extension LeaseTable {
+    /// A file up to this size comes with its lease.
+    private static let maxAttachedBytes: UInt64 = 256 << 10
+    /// The number of chunks per response, which covers half a gigabyte or more.
+    private static let maxChunks = 128
+    /// How long a lease that is not reusable stays valid without a transfer.
+    private static let idleTimeout: Duration = .seconds(60)
+    private static let maxRequestBytes: UInt64 = 1 << 20
+    /// How often a waiting poll makes sure that the groups' confirmations are renewed.
+    private static let pollTick: Duration = .milliseconds(250)
+    /// After this long without a cache node, the edge may have stopped following some groups.
+    private static let maxContactPause: Duration = .seconds(30)
+
+    /// Serves a cache node's request below `/_/`.
+    package func respond(to exchange: APIExchange, of node: NodeID) async {
+        let body: [UInt8]
+        do throws(Refusal) {
+            guard exchange.head.method == .post else { throw .methodNotAllowed(but: "POST") }
+            switch String(decoding: exchange.head.path, as: UTF8.self) {
+            case CachePath.frames:
+                body = try await self.frames(Self.read(exchange), node, exchange).encoded
+            case CachePath.chunks:
+                let request: ChunksRequest = try await Self.read(exchange)
+                let (_, run) = try await self.run(at: request.position, request.lease, node)
+                body = run.limited(from: request.position, maxChunks: Self.maxChunks).encoded
+            case CachePath.feed:
+                body = try await self.poll(Self.read(exchange), node, exchange).encoded
+            default: throw Refusal(.noSuchKey)
+            }
+        } catch {
+            return await exchange.refuse(error, contentType: "text/plain") {
+                Array(error.message.utf8)
+            }
+        }
+        await exchange.respond(.ok, HeaderBlock(), body: body)
+        await exchange.moved(body.count)
+    }
+
+    private static func read<Message: WireMessage>(
+        _ exchange: APIExchange
+    ) async throws(Refusal) -> Message {
+        let body = ExchangeBody(exchange, limitBytes: Self.maxRequestBytes)
+        var bytes: [UInt8] = []
+        do throws(BodyError) {
+            while case let next = try await body.next(upTo: 64 << 10), !next.isEmpty {
+                bytes += next
+            }
+        } catch { throw body.refusal ?? Refusal(of: error) }
+        do throws(FormatError) { return try Message(decoding: bytes) } catch {
+            throw Refusal(.invalidRequest, "The request body is malformed")
+        }
+    }
+
+    // MARK: Content
+
+    /// Returns the content that a new lease carries.
+    func firstContent(
+        of reader: ObjectReader, _ settings: ObjectResponse, for exchange: APIExchange
+    ) async throws(Refusal) -> ContentLease.Content {
+        let (head, headers) = (reader.head, exchange.head.headers)
+        let source: any ChunkSource
+        switch reader.content {
+        case .inline(let bytes): return .inline(bytes)
+        case .chunks(let chunks): source = chunks
+        }
+        guard head.size > 0 else { return .inline([]) }
+        let plan = try ReadPlan(.get, headers, head, changed: settings.changed)
+        do throws(AccessError) {
+            let run = try await source.run(at: 0, deadline: exchange.deadline)
+                .limited(from: 0, maxChunks: Self.maxChunks)
+            guard head.size <= Self.maxAttachedBytes, plan != .notModified,
+                let request = run.wholeRequest,
+                headers.text("holdfast-have") != "\(request.chunk.name)"
+            else { return .chunks(run, frames: nil) }
+            let frames = try await self.access.blocks.sealedFrames(
+                request, from: source, on: exchange.loop)
+            return .chunks(run, frames: frames)
+        } catch { throw Refusal(of: error) }
+    }
+
+    private func frames(
+        _ request: FramesRequest, _ node: NodeID, _ exchange: APIExchange
+    ) async throws(Refusal) -> SealedFrames {
+        let (source, run) = try await self.run(at: request.position, request.lease, node)
+        guard let frames = run.request(request.frames, at: request.position) else {
+            throw Self.outOfRange
+        }
+        do throws(AccessError) {
+            return try await self.access.blocks.sealedFrames(
+                frames, from: source, on: exchange.loop)
+        } catch { throw Refusal(of: error) }
+    }
+
+    private static let outOfRange = Refusal(.invalidRequest, "The lease has no such content")
+
+    /// Validates a lease, and returns its chunks at an offset.
+    private func run(
+        at position: UInt64, _ id: LeaseID, _ node: NodeID
+    ) async throws(Refusal) -> (any ChunkSource, ChunkRun) {
+        guard let lease = self.transfer(id, of: node) else {
+            throw Refusal(Status(410), code: "unknown-lease", "The lease is unknown")
+        }
+        guard case .chunks(let source) = lease.content, position < lease.response.head.size else {
+            throw Self.outOfRange
+        }
+        do throws(AccessError) {
+            try await lease.access.validate()
+            if let run = lease.transfers.withLock({ $0.run }), run.range.contains(position) {
+                return (source, run)
+            }
+            let run = try await source.run(at: position, deadline: self.access.callDeadline)
+            lease.transfers.withLock { $0.run = run }
+            return (source, run)
+        } catch { throw Refusal(of: error) }
+    }
+
+    /// Returns a lease that is reusable or whose transfer goes on, and notes the activity.
+    private func transfer(_ id: LeaseID, of node: NodeID) -> IssuedLease? {
+        let now = self.access.environment.now
+        let (lease, isWatched) = self.state.withLock { state in
+            let lease = state.index.find(.id(id, node))
+            return (lease, lease.map(state.index.isWatched) ?? false)
+        }
+        guard let lease else { return nil }
+        let isReusable = isWatched && now - lease.issued < lease.terms?.lifetime ?? .zero
+        return lease.transfers.withLock { transfers in
+            guard isReusable || now - transfers.lastActive < Self.idleTimeout else { return nil }
+            transfers.lastActive = now
+            return lease
+        }
+    }
+
+    // MARK: The feed
+
+    private var allGroups: [GroupID] {
+        self.access.metadata.cluster.groupTable?.groups.map(\.id) ?? []
+    }
+
+    /// Makes sure that the edge follows all groups, before it serves a cache node. A stream begins
+    /// with a reset, which would drop the node's first leases.
+    package func followAllGroups(on loop: any EventLoop) async {
+        let now = loop.now
+        let since = self.state.withLock { state in
+            let recent = state.contact.flatMap { now - $0.last < Self.maxContactPause ? $0 : nil }
+            state.contact = (recent?.first ?? now, now)
+            return recent?.first ?? now
+        }
+        let groups = self.allGroups
+        while self.streams.confirmedTime(of: groups).map({ since - $0 > AccessLease.period })
+            ?? true, loop.now - since < MetadataOutage.timeout
+        {
+            do { try await loop.sleep(for: .milliseconds(2)) } catch { return }
+        }
+    }
+
+    private func poll(
+        _ request: FeedRequest, _ node: NodeID, _ exchange: APIExchange
+    ) async -> FeedResponse {
+        let (loop, began) = (exchange.loop, exchange.loop.now)
+        for hit in request.hits {
+            guard let address = IPAddress(hit.address)?.canonicalText else { continue }
+            let lease = self.state.withLock { $0.index.find(.id(hit.lease, node)) }
+            lease?.audit?(exchange.auditAddress(address), hit.count, loop)
+        }
+        let active = request.active.map { (id: $0, lease: self.transfer($0, of: node)) }
+        for case (let id, let lease?) in active { self.validate(lease, id, node, on: loop) }
+        let (waiters, position) = self.state.withLock { state in
+            let waiters = state.polls[node] ?? IndexWaiters()
+            state.polls[node] = waiters
+            return (waiters, state.index.position(of: node))
+        }
+        // Transfers are checked as often as at an edge.
+        let ticks = position != request.position ? 0 : active.isEmpty ? 4 : 2
+        for _ in 0..<ticks {
+            let next = LogIndex(position.sequence).next
+            if await waiters.wait(for: next, atMost: Self.pollTick, on: loop) { break }
+            _ = self.streams.confirmedTime(of: self.allGroups)
+        }
+        // Read the confirmations first, so that the drops are at least as recent.
+        let confirmations = self.allGroups.compactMap { group in
+            self.streams.confirmedTime(of: [group]).map {
+                FeedResponse.Confirmation(group: group, offset: $0 - began)
+            }
+        }
+        var response = self.update { $0.feed(of: node, after: request.position) }
+        response.confirmations = confirmations
+        response.unknown = active.filter { $0.lease == nil }.map(\.id)
+        response.revoked = active.filter { $0.lease?.transfers.withLock { $0.isRevoked } == true }
+            .map(\.id)
+        return response
+    }
+
+    /// Repeats a transfer's checks in the background, unless invalidations still cover its lease.
+    private func validate(
+        _ lease: IssuedLease, _ id: LeaseID, _ node: NodeID, on loop: any EventLoop
+    ) {
+        guard !self.state.withLock({ $0.index.isWatched(lease) }) else { return }
+        let mustStart = lease.transfers.withLock { transfers in
+            guard !transfers.isValidating, !transfers.isRevoked else { return false }
+            transfers.isValidating = true
+            return true
+        }
+        guard mustStart else { return }
+        loop.spawn {
+            defer { lease.transfers.withLock { $0.isValidating = false } }
+            do throws(AccessError) {
+                try await lease.access.validate(slack: Self.pollTick)
+            } catch {
+                lease.transfers.withLock { $0.isRevoked = true }
+                self.update { $0.announce(id, to: node) }
+            }
+        }
+    }
+}

@@ -1,0 +1,283 @@
+import CachePolicy
+import Catalog
+import ClusterClient
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+import Signing
+import Synchronization
+import Telemetry
+import Wire
+
+/// Issues an edge's leases, and drops them when the groups invalidate what they depend on.
+///
+/// A cache node gets a lease in place of a download. The edge reuses leases for its own clients
+/// too, so that a hot URL skips its API. `Design/cdn.md` explains why no change is missed.
+package final class LeaseTable: Sendable {
+    struct State: Sendable {
+        var index: LeaseIndex
+        /// Wake the cache nodes' polls. They wait for sequences instead of log indexes.
+        var polls: [NodeID: IndexWaiters] = [:]
+        /// When a cache node was last heard from, and since when there has been no long pause.
+        var contact: (first: Instant, last: Instant)?
+    }
+
+    private static let capacityBytes = 64 << 20
+    /// The lifetime of a lease whose URL and object don't limit it.
+    private static let maxLifetime: Duration = .seconds(86_400)
+    /// The maximum age of a credential in a `TTLCache`, which it reaches during an outage.
+    private static let maxCredentialAge: Duration = .seconds(5)
+    /// How recently the groups must have been confirmed for the edge itself to reuse a lease (P2).
+    /// Otherwise the API decides, by its rules for outages.
+    private static let maxStaleness: Duration = .seconds(1)
+
+    let access: ObjectAccess
+    let streams: GroupStreams
+    let state: Mutex<State>
+    private let count = Atomic<UInt64>(0)
+    private let issued: Counter
+    private let hits: Counter
+
+    package init(_ access: ObjectAccess, registry: MetricsRegistry) {
+        self.access = access
+        self.streams = GroupStreams(access)
+        let epoch = Self.randomNumber(access.environment) | 1
+        self.state = Mutex(
+            State(index: LeaseIndex(capacityBytes: Self.capacityBytes, epoch: epoch)))
+        self.issued = registry.counter(
+            "holdfast_edge_leases_issued_total", help: "Leases issued to cache nodes.")
+        self.hits = registry.counter(
+            "holdfast_edge_lease_hits_total",
+            help: "Requests that the edge served from a ready response, without their API.")
+        self.streams.watch { [weak self] update, group in self?.heard(update, of: group) }
+    }
+
+    // MARK: Requests
+
+    /// Prepares a request for its API, so that it can end in a lease.
+    ///
+    /// - Parameter bucketPath: The part of the path that begins with the name of the bucket whose
+    ///   CORS rules apply, or `nil` if none do.
+    package func begin(_ exchange: APIExchange, bucketPath: ArraySlice<UInt8>?) {
+        exchange.leaseDraft = LeaseDraft(
+            table: self, began: exchange.loop.now,
+            commonHeaderBytes: exchange.commonHeaders.bytes.count, bucketPath: bucketPath)
+    }
+
+    /// Serves a GET or HEAD of one of the edge's own clients from a lease, if there is a valid one.
+    ///
+    /// - Returns: Whether it has responded.
+    /// - Throws: What `ReadyResponse.serve` throws.
+    package func reuse(for exchange: APIExchange) async throws(Refusal) -> Bool {
+        let method = exchange.head.method
+        guard method == .get || method == .head, exchange.cacheNode == nil else { return false }
+        let key = LeaseIndex.Key.request(ReuseKey(exchange.head))
+        guard let lease = self.state.withLock({ $0.index.find(key) }), let terms = lease.terms,
+            let confirmed = self.streams.confirmedTime(of: terms.groups)
+        else { return false }
+        let now = exchange.loop.now
+        let use = LeaseUse(.reused, age: now - lease.issued, staleness: now - confirmed)
+        guard use.age < terms.lifetime,
+            use.staleness < min(Self.maxStaleness, self.streams.boundedAge),
+            self.allows(exchange, terms.reuse)
+        else { return false }
+        if terms.reuse.age == .current {
+            for group in terms.groups {
+                guard await self.streams.catchUp(with: group) else { return false }
+            }
+            guard self.state.withLock({ $0.index.isWatched(lease) }) else { return false }
+        }
+        self.hits.add()
+        exchange.lease.adoptChecks(of: lease.access)
+        lease.audit?(exchange.clientAddress, 1, exchange.loop)
+        let reader = ObjectReader(
+            head: lease.response.head, content: lease.content, blocks: self.access.blocks,
+            loop: exchange.loop)
+        try await lease.response.serve(reader, to: exchange, as: use)
+        return true
+    }
+
+    private func allows(_ exchange: APIExchange, _ reuse: LeaseDraft.Reuse) -> Bool {
+        if let until = reuse.until {
+            guard self.access.metadata.cluster.clock.isSynchronized,
+                self.access.environment.wallClock < until
+            else { return false }
+        }
+        if let network = reuse.network {
+            guard IPAddress(exchange.clientAddress).map(network.contains) == true else {
+                return false
+            }
+        }
+        return exchange.head.headers.text("cache-control").map(CacheControl.demandsValidation)
+            != true
+    }
+
+    // MARK: Issuing
+
+    /// Makes a lease of an authorized GET. Sends it to a cache node, and the content to any other
+    /// client.
+    func serve(
+        _ reader: ObjectReader, _ settings: ObjectResponse, to exchange: APIExchange
+    ) async throws(Refusal) {
+        guard let draft = exchange.leaseDraft else { brokenInvariant("a lease needs a draft") }
+        try settings.checkVersion(of: reader.head)
+        var settings = settings
+        if !exchange.bucketPrefix.isEmpty { settings.policy = .unrestricted }
+        let rules = exchange.cacheNode == nil ? [] : await self.rules(at: draft.bucketPath)
+        let now = self.access.environment.wallClock
+        let response = ReadyResponse(
+            reader.head, settings,
+            apiHeaders: HeaderBlock(
+                lines: exchange.commonHeaders.bytes[draft.commonHeaderBytes...]),
+            crossOrigin: rules, validity: draft.reuse?.until.map { $0 - now })
+        let terms = draft.reuse.flatMap { self.terms($0, of: reader.head, at: now) }
+        guard let node = exchange.cacheNode?.node else {
+            if terms != nil {
+                let key = LeaseIndex.Key.request(ReuseKey(exchange.head).detached)
+                self.add(key, response, reader.content, terms, exchange) { true }
+            }
+            return try await response.send(reader, to: exchange, as: LeaseUse(.issued))
+        }
+        let id = LeaseID(rawValue: Self.randomNumber(self.access.environment))
+        let content = try await self.firstContent(of: reader, settings, for: exchange)
+        let path = draft.bucketPath.map { Array($0)[...] }
+        let position = self.add(.id(id, node), response, reader.content, terms, exchange) {
+            await self.rules(at: path) == rules
+        }
+        var reuse: ContentLease.Reuse?
+        if let terms, let position {
+            reuse = ContentLease.Reuse(
+                lifetime: terms.lifetime, network: terms.reuse.network, groups: terms.groups,
+                position: position)
+        }
+        self.issued.add()
+        var headers = exchange.makeHeaders()
+        headers.addChecked(CacheHeader.lease, "1")
+        await exchange.respond(
+            .ok, headers,
+            body: ContentLease(id: id, response: response, content: content, reuse: reuse).encoded)
+    }
+
+    private func rules(at bucketPath: ArraySlice<UInt8>?) async -> [CrossOriginRule] {
+        guard let bucket = bucketPath.flatMap(CrossOriginGate.bucket) else { return [] }
+        return await self.access.buckets.crossOriginRules(of: bucket)
+    }
+
+    /// Returns the terms of reuse, or `nil` if the object or the URL's expiry forbids it.
+    private func terms(
+        _ reuse: LeaseDraft.Reuse, of head: ObjectHead, at now: Timestamp
+    ) -> IssuedLease.Terms? {
+        let limits = [head.cacheControl(at: now)?.lifetime, reuse.until.map { $0 - now }]
+        let lifetime = limits.compactMap { $0 }.reduce(Self.maxLifetime, min)
+        guard lifetime > .zero, let groups = self.groups(of: reuse.tags), !groups.isEmpty else {
+            return nil
+        }
+        let access = groups.map(Self.hash) + reuse.tags.flatMap(\.access)
+        return IssuedLease.Terms(
+            reuse: reuse, lifetime: lifetime, groups: groups,
+            hashes: access + reuse.tags.compactMap(\.content), accessHashes: access)
+    }
+
+    private func groups(of tags: [LeaseTag]) -> [GroupID]? {
+        let groups = tags.map { $0.slot.map(self.access.metadata.cluster.group) ?? .system }
+        return groups.contains(nil) ? nil : Set(groups.compactMap { $0 }).sorted()
+    }
+
+    /// Adds a lease to the table. It isn't reusable if it was invalidated during its lookups.
+    ///
+    /// - Parameter isCurrent: Checks cached values that the request's own checks don't cover.
+    /// - Returns: For a cache node's reusable lease, the position of that node's feed.
+    @discardableResult
+    private func add(
+        _ key: LeaseIndex.Key, _ response: ReadyResponse, _ content: ReadableContent,
+        _ terms: IssuedLease.Terms?, _ exchange: APIExchange,
+        isCurrent: @escaping @Sendable () async -> Bool
+    ) -> FeedPosition? {
+        let began = exchange.leaseDraft?.began ?? Instant(nanoseconds: 0)
+        let number = self.count.add(1, ordering: .relaxed).newValue
+        let node = exchange.cacheNode?.node
+        let (lease, position, isInDoubt) = self.update { index in
+            let terms = index.wasInvalidated(terms?.hashes ?? [], since: began) ? nil : terms
+            let lease = IssuedLease(
+                key, number: number, response, content, terms: terms, for: exchange)
+            if terms != nil || node != nil { index.insert(lease) }
+            let isInDoubt = index.wasInvalidated(
+                terms?.accessHashes ?? [], since: began - Self.maxCredentialAge)
+            return (lease, terms == nil ? nil : node.map(index.position), isInDoubt)
+        }
+        // This starts following the groups, and confirms them for the next request.
+        _ = self.streams.confirmedTime(of: terms?.groups ?? [])
+        if isInDoubt {
+            let loop = exchange.loop
+            loop.spawn { await self.recheck(lease, on: loop, isCurrent) }
+        }
+        return position
+    }
+
+    /// Checks a lease like a transfer in progress, until no cache can have a value from before its
+    /// issue. The request may have used one that had already been invalidated.
+    private func recheck(
+        _ lease: IssuedLease, on loop: any EventLoop, _ isCurrent: @Sendable () async -> Bool
+    ) async {
+        do {
+            for _ in 0..<2 {
+                try await loop.sleep(for: AccessLease.period)
+                guard self.state.withLock({ $0.index.isWatched(lease) }) else { return }
+                try await lease.access.recheck(by: loop.now + Self.maxStaleness)
+            }
+            // The lookups have also corrected the group table, if a slot had moved.
+            if await isCurrent(), let terms = lease.terms,
+                self.groups(of: terms.reuse.tags) == terms.groups
+            {
+                return
+            }
+        } catch {
+            // Whether access has ended or is unknown, the next request will find out.
+        }
+        self.update { $0.drop(lease) }
+    }
+
+    // MARK: Invalidations
+
+    private func heard(_ update: InvalidationUpdate, of group: GroupID) {
+        let now = self.access.environment.now
+        self.update { index in
+            switch update {
+            case .reset: index.invalidate(Self.hash(of: group), at: now)
+            case .names(let names, _, _):
+                for name in names {
+                    let hash = name.hash == .everything ? Self.hash(of: group) : name.hash
+                    index.invalidate(hash, at: now)
+                }
+            }
+        }
+    }
+
+    func drop(in bucket: BucketName) {
+        let now = self.access.environment.now
+        self.update { $0.invalidate(NameHash(.access(bucket)), at: now) }
+    }
+
+    /// Returns the hash that stands for everything in a group.
+    private static func hash(of group: GroupID) -> NameHash {
+        NameHash(rawValue: UInt64(group.rawValue))
+    }
+
+    /// Changes the index, and wakes the polls of the cache nodes that have lost leases.
+    func update<Result: Sendable>(_ change: (inout LeaseIndex) -> Result) -> Result {
+        let (result, polls) = self.state.withLock { state in
+            let result = change(&state.index)
+            let nodes = state.index.changedFeeds.sorted()
+            state.index.changedFeeds = []
+            return (result, nodes.map { (state.polls[$0], state.index.position(of: $0)) })
+        }
+        for (poll, position) in polls { poll?.reached(LogIndex(position.sequence)) }
+        return result
+    }
+
+    private static func randomNumber(_ environment: any Environment) -> UInt64 {
+        environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
+    }
+}

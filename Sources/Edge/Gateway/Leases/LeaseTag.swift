@@ -1,0 +1,44 @@
+import CachePolicy
+import Catalog
+import ClusterClient
+import Primitives
+
+/// Something that a reusable lease depends on. Any change to it drops the lease.
+package enum LeaseTag: Sendable {
+    /// A drive's items, versions, grants and share links.
+    case drive(BucketName)
+    /// An object's current version, and its bucket's owner, revoked links and CORS rules.
+    case object(BucketName, ObjectKey)
+    /// A user's account, teams and sessions.
+    case user(UserName)
+    /// The keys that verify signed URLs, including CloudFront's.
+    case signingKeys
+
+    /// The slot whose group announces the changes, or `nil` for group 0.
+    var slot: Slot? {
+        switch self {
+        case .drive(let name), .object(let name, _): name.slot
+        case .user(let name): name.slot
+        case .signingKeys: nil
+        }
+    }
+
+    /// The invalidation of what a request always looks up consistently with the streams.
+    var content: NameHash? {
+        switch self {
+        case .drive(let name): NameHash(.drive(name))
+        case .object(let bucket, let key): NameHash(.object(bucket, key))
+        case .user, .signingKeys: nil
+        }
+    }
+
+    /// The invalidations of what a request may have taken from a `TTLCache`.
+    var access: [NameHash] {
+        switch self {
+        case .drive(let name), .object(let name, _):
+            [NameHash(.access(name)), NameHash(.bucket(name))]
+        case .user(let name): [NameHash(.access(name.drive))]
+        case .signingKeys: [NameHash(.linkKeys)]
+        }
+    }
+}

@@ -1,0 +1,209 @@
+import Catalog
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+import Wire
+
+/// How a request came by its lease, from which `Age` and `Cache-Status` follow.
+package struct LeaseUse: Sendable {
+    package enum Source: Sendable {
+        /// The lease was cached.
+        case reused
+        /// The lease was issued for this request.
+        case issued
+        /// The lease was issued for this request, and the content came with it.
+        case issuedWithContent
+        /// The object must not be stored.
+        case uncacheable
+    }
+
+    package var source: Source
+    /// The time since the lease was issued.
+    package var age: Duration
+    /// The time since the lease was last known to be valid.
+    package var staleness: Duration
+
+    package init(_ source: Source, age: Duration = .zero, staleness: Duration = .zero) {
+        self.source = source
+        self.age = age
+        self.staleness = staleness
+    }
+
+    /// Returns the `Cache-Status` of a response whose first bytes came from `tier`, or from no
+    /// cache if that is `nil`.
+    func status(from tier: CacheTier?) -> CacheStatus {
+        let tier: CacheStatus.Tier? = tier.map { $0 == .memory ? .memory : .disk }
+        switch self.source {
+        case .reused: return tier.map { .hit($0) } ?? .partial
+        case .issued: return tier.map { .validated($0) } ?? .miss
+        case .issuedWithContent: return .miss
+        case .uncacheable: return .bypass
+        }
+    }
+}
+
+/// The response to an authorized download, except for its bytes. Edges and cache nodes evaluate
+/// each request's conditions, ranges and origin against it.
+package final class ReadyResponse: Sendable {
+    package let head: ObjectHead
+    /// Whether caches may keep the content.
+    package let mayStore: Bool
+    private let settings: ObjectResponse
+    /// The headers that the API adds to its responses.
+    private let apiHeaders: HeaderBlock
+    /// The bucket's CORS rules. At an edge there are none, since its router applies them.
+    private let crossOrigin: [CrossOriginRule]
+    /// The time from the lease's issue until the URL expires, or `nil` if it doesn't.
+    private let validity: Duration?
+    /// Whether the object states for how long it may be cached.
+    private let hasLifetime: Bool
+    /// The headers of a response to an unconditional GET of the whole, uncompressed content.
+    private let wholeHeaders: HeaderBlock
+    private let isCompressible: Bool
+
+    init(
+        _ head: ObjectHead, _ settings: ObjectResponse, apiHeaders: HeaderBlock,
+        crossOrigin: [CrossOriginRule], validity: Duration?
+    ) {
+        self.head = head
+        self.settings = settings
+        self.apiHeaders = apiHeaders
+        self.crossOrigin = crossOrigin
+        self.validity = validity
+        let control = head.cacheControl(at: head.modified)
+        self.mayStore = control?.mayStore ?? true
+        self.hasLifetime = control?.lifetime != nil
+        self.wholeHeaders = settings.wholeHeaders(of: head)
+        self.isCompressible = settings.isCompressible(head)
+    }
+
+    /// The approximate memory footprint.
+    package var sizeBytes: Int {
+        1_024 + 3 * self.wholeHeaders.bytes.count + self.apiHeaders.bytes.count
+            + self.crossOrigin.reduce(0) { $0 + 256 + 4 * $1.encoded.count }
+    }
+
+    /// Responds to a GET or HEAD.
+    ///
+    /// - Parameter reader: A new reader of the lease's content.
+    /// - Throws: `Refusal` if the content is unreadable, a precondition fails, or the range is
+    ///   unsatisfiable. Nothing has been sent then.
+    package func serve(
+        _ reader: ObjectReader, to exchange: APIExchange, as use: LeaseUse
+    ) async throws(Refusal) {
+        if !self.apiHeaders.isEmpty { exchange.extendHeaders { $0.add(self.apiHeaders) } }
+        if !self.crossOrigin.isEmpty, let request = CrossOriginRequest(exchange.head),
+            let rule = self.crossOrigin.first(where: { $0.allows(request) })
+        {
+            exchange.extendHeaders { rule.addAllowHeaders(for: request, to: &$0) }
+        }
+        try await self.send(reader, to: exchange, as: use)
+    }
+
+    /// Responds to a request that already has the API's and the CORS headers.
+    func send(
+        _ reader: ObjectReader, to exchange: APIExchange, as use: LeaseUse
+    ) async throws(Refusal) {
+        var use = use
+        if !self.mayStore { use.source = .uncacheable }
+        reader.mayStore = self.mayStore
+        var headers = exchange.makeHeaders()
+        let age = self.hasLifetime ? use.age : min(use.age, use.staleness)
+        headers.add("Age", number: max(0, age.components.seconds))
+        // Browsers must not keep the response beyond the URL's expiry.
+        let maxAge = self.validity.map { max(0, ($0 - use.age).components.seconds) } ?? .max
+        let isExpiring = maxAge < self.settings.defaultMaxAge ?? 0
+        if !isExpiring, self.wantsWhole(exchange.head) {
+            headers.add(self.wholeHeaders)
+            return try await exchange.stream(
+                .ok, headers, .one(0..<self.head.size), of: reader, as: use)
+        }
+        var settings = self.settings
+        if isExpiring { settings.defaultMaxAge = maxAge }
+        try await settings.send(self.head, to: exchange, headers: headers, as: use) { reader }
+    }
+
+    private func wantsWhole(_ request: RequestHead) -> Bool {
+        let headers = request.headers
+        return request.method == .get && Conditions(headers)?.isEmpty == true
+            && !headers.contains("range") && !headers.contains("authorization")
+            && !(self.isCompressible && headers.contains("accept-encoding"))
+    }
+
+    // MARK: Encoding
+
+    private static let policies: [ContentPolicy] = [.unrestricted, .isolatedScripts, .noScripts]
+
+    func encode(into writer: inout ByteWriter) {
+        let settings = self.settings
+        self.head.encode(into: &writer)
+        writer.writeArray(settings.overrides) { writer, header in
+            writer.writeString(header.name)
+            writer.writeString(header.value)
+        }
+        writer.writeOptional(settings.defaultMaxAge) { $0.write($1) }
+        writer.write(settings.includesVersion)
+        writer.write(settings.includesChecksums)
+        writer.write(settings.mayCompress)
+        writer.write(settings.ranges == .several)
+        writer.write(UInt8(Self.policies.prefix { $0 != settings.policy }.count))
+        writer.writeOptional(settings.version) { $1.encode(into: &$0) }
+        writer.writeOptional(settings.changed) { $0.write($1.milliseconds) }
+        writer.writeBytes(self.apiHeaders.bytes)
+        writer.writeArray(self.crossOrigin) { $1.encode(into: &$0) }
+        writer.writeOptional(self.validity) { $0.write(span: $1) }
+    }
+
+    convenience init(from reader: inout ByteReader) throws(FormatError) {
+        let head = try ObjectHead(from: &reader)
+        var settings = ObjectResponse()
+        settings.overrides = try reader.readArray(ObjectHeader.init(from:)).map {
+            ($0.name, $0.value)
+        }
+        settings.defaultMaxAge = try reader.readBool() ? try reader.read(Int64.self) : nil
+        settings.includesVersion = try reader.readBool()
+        settings.includesChecksums = try reader.readBool()
+        settings.mayCompress = try reader.readBool()
+        settings.ranges = try reader.readBool() ? .several : .single
+        guard let policy = Self.policies.dropFirst(Int(try reader.read(UInt8.self))).first else {
+            throw .invalid(field: "content policy", offset: reader.offset)
+        }
+        settings.policy = policy
+        settings.version = try reader.readOptional(VersionName.init(from:))
+        settings.changed =
+            try reader.readBool() ? Timestamp(milliseconds: try reader.read()) : nil
+        self.init(
+            head, settings, apiHeaders: HeaderBlock(lines: try reader.readBytes()),
+            crossOrigin: try reader.readArray(CrossOriginRule.init(from:)),
+            validity: try reader.readBool() ? try reader.readSpan() : nil)
+    }
+}
+
+extension ObjectHead {
+    /// Returns what the object's own headers allow caches, or `nil` if it has none on that subject.
+    func cacheControl(at now: Timestamp) -> CacheControl? {
+        let headers = self.attributes.headers
+        let control = headers.first { $0.name == "cache-control" }?.value
+        let expires = headers.first { $0.name == "expires" }?.value
+        guard control != nil || expires != nil else { return nil }
+        return CacheControl(cacheControl: control, expires: expires, now: now)
+    }
+}
+
+extension HeaderBlock {
+    /// Adds `Cache-Status` to a response that has a lease. See `LeaseUse.status`.
+    mutating func add(_ use: LeaseUse?, from tier: CacheTier?) {
+        if let use { self.addChecked("Cache-Status", use.status(from: tier).description) }
+    }
+
+    /// Copies headers from their wire format, leaving out any that are invalid.
+    init(lines: ArraySlice<UInt8>) {
+        self.init()
+        for line in lines.split(whereSeparator: { $0 == 0x0d || $0 == 0x0a }) {
+            let name = line.prefix { $0 != UInt8(ascii: ":") }
+            self.addChecked(
+                String(decoding: name, as: UTF8.self),
+                String(decoding: line.dropFirst(name.count + 2), as: UTF8.self))
+        }
+    }
+}

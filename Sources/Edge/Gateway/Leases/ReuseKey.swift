@@ -1,0 +1,40 @@
+import HTTPSyntax
+
+/// All that a reusable lease may depend on in a request. It is the cache key of edges and cache
+/// nodes.
+package struct ReuseKey: Hashable, Sendable {
+    private var host: ArraySlice<UInt8>
+    private var target: ArraySlice<UInt8>
+    private let acceptsHTML: Bool
+
+    /// Creates a key for a lookup. It shares the memory of the request head.
+    package init(_ head: RequestHead) {
+        self.host = head.host ?? []
+        self.target = head.target
+        self.acceptsHTML = head.acceptsHTML
+    }
+
+    /// A copy to store, which doesn't retain the rest of the request head.
+    package var detached: ReuseKey {
+        var copy = self
+        copy.host = Array(self.host)[...]
+        copy.target = Array(self.target)[...]
+        return copy
+    }
+
+    package var sizeBytes: Int { self.host.count + self.target.count }
+
+    /// Hashes all bytes in one call, whereas an array hashes them one by one.
+    package func hash(into hasher: inout Hasher) {
+        self.host.withUnsafeBytes { hasher.combine(bytes: $0) }
+        self.target.withUnsafeBytes { hasher.combine(bytes: $0) }
+    }
+}
+
+extension RequestHead {
+    /// Whether a browser is navigating, so that a share link responds with a page.
+    package var acceptsHTML: Bool {
+        guard let accept = self.headers.first("accept") else { return false }
+        return accept.indices.contains { accept[$0...].starts(with: "text/html".utf8) }
+    }
+}
