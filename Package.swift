@@ -150,7 +150,7 @@ let all: [Target] = [
         "Sources/Edge/FilesAPI",
         """
         Catalog ChunkProtocol ClusterClient Compression Cryptography Delta DriveAccess Formats
-        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Wire
+        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Placement Primitives Signing Wire
         """),
     module(
         "Sources/Edge/Gateway",
@@ -216,8 +216,8 @@ let all: [Target] = [
     program(
         "Sources/Programs/holdfast",
         """
-        CThumbnail Catalog ChunkStore Cryptography DriveAccess FileClient Formats IORuntime Node
-        OrderedStorage Primitives RocksStore Settings SyncAgent SyncPlan Telemetry
+        CThumbnail Catalog ChunkStore Cryptography DriveAccess FileClient Formats Gateway IORuntime
+        Node OrderedStorage Primitives RocksStore Settings Signing SyncAgent SyncPlan Telemetry
         """),
 
     module(
@@ -378,7 +378,7 @@ let all: [Target] = [
         """
         Catalog CatalogNames ChunkProtocol ClusterClient Consensus Cryptography EdgeNode FileClient
         Gateway HTTPTransport IORuntime MetaNode Node ObjectAccess Placement Primitives Settings
-        Signing SimulatedRuntime StoreNode Telemetry TestSupport
+        Signing SimulatedRuntime StoreNode Telemetry TestSupport Wire
         """),
     tests(
         "Tests/Testing/SimulatedRuntimeTests",

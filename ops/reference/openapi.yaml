@@ -458,17 +458,50 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [nodes, copies, tolerated_losses, repairs]
+                required: [nodes, caches, copies, tolerated_losses, repairs]
                 properties:
                   nodes:
                     type: array
+                    description: All nodes except cache nodes
                     items: {$ref: "#/components/schemas/Node"}
+                  caches:
+                    type: array
+                    description: The caches of the edges and cache nodes
+                    items: {$ref: "#/components/schemas/Cache"}
                   copies: {type: integer, nullable: true, description: The minimum number of copies of a file}
                   tolerated_losses:
                     type: integer
                     nullable: true
                     description: How many nodes can fail at once without losing data
                   repairs: {$ref: "#/components/schemas/Repairs"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/edges:
+    get:
+      summary: List the edges and cache nodes
+      responses:
+        "200":
+          description: The nodes that serve clients
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [edges, cache_url]
+                properties:
+                  edges:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, zone, role, url, up]
+                      properties:
+                        id: {type: integer}
+                        zone: {type: string}
+                        role: {type: string, enum: [edge, cache]}
+                        url: {type: string, description: "Edges have the cluster's public URL, if there is one"}
+                        up: {type: boolean, description: False if the node is known to be down}
+                  cache_url:
+                    type: string
+                    nullable: true
+                    description: The cache node to which the caller's network is assigned, if it is up
         default: {$ref: "#/components/responses/Problem"}
   /v1/drives:
     get:
@@ -2171,6 +2204,31 @@ components:
             free: {$ref: "#/components/schemas/Size"}
             chunk_bytes: {$ref: "#/components/schemas/Size"}
             chunks: {$ref: "#/components/schemas/Size"}
+    Cache:
+      type: object
+      description: The numbers count from the start of the node's process, and are a few seconds old
+      required: [id, zone, role, up, site, hit_ratio, memory_bytes, disk_bytes, origin_bytes, disk_used, disk_size]
+      properties:
+        id: {type: integer}
+        zone: {type: string}
+        role: {type: string, enum: [edge, cache]}
+        up: {type: boolean}
+        site:
+          type: object
+          nullable: true
+          description: The settings of a cache node
+          required: [url, networks, max_staleness_seconds, forwarding]
+          properties:
+            url: {type: string}
+            networks: {type: array, items: {type: string}}
+            max_staleness_seconds: {type: integer}
+            forwarding: {type: boolean}
+        hit_ratio: {type: number, minimum: 0, maximum: 1, nullable: true, description: Null before the first read}
+        memory_bytes: {type: integer, description: The bytes served from memory}
+        disk_bytes: {type: integer, description: The bytes served from the disk tier}
+        origin_bytes: {type: integer, description: The bytes fetched from the cluster}
+        disk_used: {type: integer}
+        disk_size: {type: integer, description: "The limit of the disk tier in bytes, or 0 if there is none"}
     Repairs:
       type: object
       required:

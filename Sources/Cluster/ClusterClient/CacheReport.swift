@@ -41,6 +41,22 @@ package struct CacheReport: Equatable, Sendable {
     }
 }
 
+/// The cache of an edge or a cache node, for administrators.
+package struct CacheOverview: Sendable {
+    package let record: NodeRecord
+    package let isUp: Bool
+    /// The node's latest report, however old. It is all zeros if there is none.
+    package let report: CacheReport
+
+    package init(_ record: NodeRecord, isUp: Bool, report: CacheReport) {
+        self.record = record
+        self.isUp = isUp
+        self.report = report
+    }
+
+    package var role: String { self.record.roles.contains(.cache) ? "cache" : "edge" }
+}
+
 /// An edge's answer to a cache node's report.
 package struct CacheAssignment: Equatable, Sendable {
     package let site: CacheSite

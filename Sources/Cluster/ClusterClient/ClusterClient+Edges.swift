@@ -96,9 +96,27 @@ extension ClusterClient {
         return last.report.isReady && self.environment.now - last.received < CacheReport.lifetime
     }
 
-    /// Returns the latest report of an edge or a cache node, however old it is.
-    package func cacheReport(of node: NodeID) -> CacheReport? {
-        self.state.withLock { $0.cacheReports[node]?.report }
+    /// All edges and cache nodes except removed ones, in the order of their IDs.
+    package var caches: [CacheOverview] {
+        let reports = self.state.withLock { $0.cacheReports }
+        return self.nodes.filter { !$0.isRemoved && !$0.roles.isDisjoint(with: [.edge, .cache]) }
+            .map { record in
+                CacheOverview(
+                    record,
+                    isUp: record.isPeer ? self.isLive(record.id) : self.isCacheNodeUp(record.id),
+                    report: reports[record.id]?.report ?? CacheReport())
+            }
+    }
+
+    /// Shares this edge's own report whenever it has changed, until the task is cancelled.
+    package func publish(reports current: () -> CacheReport) async {
+        var last = CacheReport()
+        while true {
+            do { try await self.loop.sleep(for: CacheReport.period) } catch { return }
+            let report = current()
+            if report != last { self.share(report, of: self.node) }
+            last = report
+        }
     }
 
     /// Records a report, and passes it on to the other edges. A node that reports too often doesn't

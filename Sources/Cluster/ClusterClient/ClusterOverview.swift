@@ -16,7 +16,7 @@ package struct ClusterOverview: Sendable {
         package let store: StoreStatus?
     }
 
-    /// All nodes except removed ones.
+    /// All nodes except cache nodes and removed ones.
     package let nodes: [Node]
     /// The minimum number of copies of an acknowledged write, or `nil` if it is not known yet.
     package let copies: Int?
@@ -43,7 +43,7 @@ extension ClusterOverview {
     package static func read(
         from cluster: ClusterClient, by deadline: Instant
     ) async -> ClusterOverview {
-        let records = cluster.nodes.filter { !$0.isRemoved }.sorted { $0.id < $1.id }
+        let records = cluster.nodes.filter(\.isPeer).sorted { $0.id < $1.id }
         async let probes = Self.probe(records, in: cluster, by: deadline)
         let reports = await Self.repairs(in: cluster, by: deadline)
         let answers = await probes

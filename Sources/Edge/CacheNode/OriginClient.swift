@@ -163,6 +163,14 @@ package final class OriginClient: Sendable {
         }
     }
 
+    /// Reports at once, and waits briefly for that to end. A node does this as it begins to drain.
+    package func reportNow() async {
+        guard let endpoint = self.endpoint, let report = self.state.withLock({ $0.report }) else {
+            return
+        }
+        _ = await self.send(report(), to: endpoint)
+    }
+
     package func stop() { self.state.withLock { $0.report = nil } }
 
     /// Checks the edge in the background, and moves to another if it has failed.

@@ -143,6 +143,8 @@ package final class EdgeNode: Sendable {
         self.cluster.loop.spawn { await self.cluster.probeLeaders() }
         let ports = EdgePorts(http: edge.port, https: self.addresses.https?.port)
         self.cluster.loop.spawn { await self.cluster.publish(ports) }
+        let blocks = self.drives.objects.blocks
+        self.cluster.loop.spawn { await self.cluster.publish(reports: { CacheReport(blocks) }) }
     }
 
     /// Serves a connection whose certificate belongs to a cache node.

@@ -45,9 +45,13 @@ package final class HealthEndpoints: Sendable {
             && !head.headers.contains("authorization")
     }
 
-    /// Responds with 200 and `ok`, or with 503 and the reason.
-    package func respond(to head: RequestHead, _ exchange: HTTPExchange) async {
+    func respond(to head: RequestHead, _ exchange: HTTPExchange) async {
         let reason = head.path.elementsEqual(Self.readinessPath) ? await self.notReadyReason() : nil
+        await Self.respond(notReady: reason, exchange)
+    }
+
+    /// Responds with 200 and `ok`, or with 503 and the reason.
+    package static func respond(notReady reason: String?, _ exchange: HTTPExchange) async {
         var response = OutgoingResponse(reason == nil ? .ok : .unavailable)
         do throws(HeaderError) {
             try response.headers.add("Content-Type", "text/plain")
@@ -58,7 +62,8 @@ package final class HealthEndpoints: Sendable {
         } catch { exchange.abort() }
     }
 
-    func notReadyReason() async -> String? {
+    /// Returns why the node can't serve requests, or `nil` if it can.
+    package func notReadyReason() async -> String? {
         let cluster = self.cluster
         if self.isDraining.load(ordering: .relaxed) { return "draining" }
         if cluster.isRemoved(cluster.node) { return "removed from the cluster" }

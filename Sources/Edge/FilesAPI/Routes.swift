@@ -32,6 +32,7 @@ extension FilesRoute {
         .init(.delete, "access-keys/{}", for: .users, AccessKeyOperations.delete),
 
         .init(.get, "cluster", for: .users, ClusterOperations.get),
+        .init(.get, "edges", ClusterOperations.listEdges),
 
         .init(.get, "drives", DriveOperations.list),
         .init(.patch, "drives/{}", for: .users, DriveOperations.change),

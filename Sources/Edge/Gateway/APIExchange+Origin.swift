@@ -15,6 +15,9 @@ extension APIExchange {
     /// The cache node that passed the request on. `clientAddress` is then only that node's claim.
     package var cacheNode: HTTPPeer? { self.request.peer }
 
+    /// Whether `origin` is a configured URL, rather than what the request names.
+    package var hasPublicURL: Bool { self.publicURL != nil }
+
     /// Whether users reach this origin over HTTPS.
     package var isSecure: Bool { self.publicURL?.isSecure ?? self.request.isSecure }
 

@@ -10,7 +10,8 @@ struct AddressBook: Sendable {
     /// The addresses in `node.conf`. They take precedence over the records, which never change, so
     /// that an operator can reach a peer at another address or through a tunnel.
     let configured: [NodeID: SocketAddress]
-    let peers: PeerConnections
+    /// The connections to update, or `nil` on a cache node, which has none.
+    let peers: PeerConnections?
     let known: KnownNodes
     let identityDirectory: String
     let environment: any Environment
@@ -36,8 +37,8 @@ struct AddressBook: Sendable {
         let removed = records.filter(\.isRemoved).map(\.id)
         let isChanged = self.known.update(addresses: addresses, roles: roles, removed: removed)
         if isChanged { self.loop.spawn { await self.persist() } }
-        self.peers.revoke(removed)
-        self.peers.setAddresses(addresses)
+        self.peers?.revoke(removed)
+        self.peers?.setAddresses(addresses)
         self.logger.info(
             "cluster membership changed",
             [

@@ -1,60 +1,61 @@
-import Catalog
-import ChunkProtocol
-import ChunkStore
-import ClusterClient
-import Consensus
 import EdgeNode
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
-import MetaNode
-import PeerTransport
+import ObjectAccess
 import Primitives
-import Telemetry
 
-/// The operator's read-only endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz` and
-/// `/status` (JSON). They listen on loopback unless `node.conf` says otherwise.
-final class AdminAPI: HTTPResponder {
-    private let identity: NodeIdentity
-    private let registry: MetricsRegistry
-    private let cluster: ClusterClient
-    private let peers: PeerConnections
-    private let meta: MetaNode?
-    private let store: ChunkStore?
-    private let health: HealthEndpoints
+/// What a process shows on its admin port.
+protocol AdminSource: Sendable {
+    /// Returns the metrics in the Prometheus text format.
+    func metrics() async -> String
+    func notReadyReason() async -> String?
+    func status() async -> StatusDocument
+}
 
-    init(
-        identity: NodeIdentity, registry: MetricsRegistry, cluster: ClusterClient,
-        peers: PeerConnections, meta: MetaNode?, store: ChunkStore?, health: HealthEndpoints
-    ) {
-        self.identity = identity
-        self.registry = registry
-        self.cluster = cluster
-        self.peers = peers
-        self.meta = meta
-        self.store = store
-        self.health = health
-    }
+/// The operator's endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz`, `/status` (JSON) and
+/// `DELETE /cache`. They listen on loopback unless `node.conf` says otherwise.
+struct AdminAPI: HTTPResponder {
+    let source: any AdminSource
+    let blocks: BlockReader
+    /// The IP address of the listener.
+    let host: String
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
+        let (method, path) = (
+            request.head.method, String(decoding: request.head.path, as: UTF8.self)
+        )
         do throws(HTTPExchangeError) {
-            guard request.head.method == .get || request.head.method == .head else {
+            if method == .delete, path == "/cache" {
+                return try await exchange.respond(OutgoingResponse(self.purge(for: request)))
+            }
+            guard method == .get || method == .head else {
                 return try await exchange.respond(OutgoingResponse(.methodNotAllowed))
             }
-            switch String(decoding: request.head.path, as: UTF8.self) {
+            switch path {
             case "/metrics":
-                let links = PeerLink.exposition(of: await self.links())
-                try await Self.send(
-                    exchange, "text/plain; version=0.0.4", self.registry.exposition + links)
-            case "/healthz", "/readyz": await self.health.respond(to: request.head, exchange)
+                try await Self.send(exchange, "text/plain; version=0.0.4", self.source.metrics())
+            case "/healthz": await HealthEndpoints.respond(notReady: nil, exchange)
+            case "/readyz":
+                await HealthEndpoints.respond(notReady: self.source.notReadyReason(), exchange)
             case "/status":
-                try await Self.send(exchange, "application/json", await self.status())
+                try await Self.send(exchange, "application/json", self.source.status().json)
             default:
                 try await exchange.respond(OutgoingResponse(.notFound))
             }
         } catch {
             exchange.abort()
         }
+    }
+
+    /// The port has no authentication, so only programs on this machine may empty the cache. A web
+    /// page can't, because browsers send its `Origin` with a DELETE.
+    private func purge(for request: HTTPRequest) async -> Status {
+        let client = SocketAddress(host: request.clientAddress, port: 0)
+        guard client.isLoopback || client.host == self.host,
+            !request.head.headers.contains("origin")
+        else { return .forbidden }
+        return await self.blocks.purge() ? .noContent : .unavailable
     }
 
     private static func send(
@@ -66,29 +67,5 @@ final class AdminAPI: HTTPResponder {
             try response.headers.add("Cache-Control", "no-store")
         } catch { brokenInvariant("constant headers are valid: \(error)") }
         try await exchange.respond(response, body: Array(text.utf8))
-    }
-
-    private func links() async -> [PeerLink] {
-        let lossy = await self.meta?.lossyPeers ?? []
-        return self.peers.reachability.map { node, isReachable in
-            PeerLink(node: node, state: !isReachable ? .down : lossy.contains(node) ? .lossy : .up)
-        }
-    }
-
-    private func status() async -> String {
-        StatusDocument(
-            configuration: self.identity.configuration,
-            isReady: self.cluster.incarnation != nil, toleratedLosses: self.cluster.toleratedLosses,
-            members: self.cluster.nodes.filter(\.isPeer).map(\.id).sorted(),
-            links: await self.links(),
-            groups: await self.meta?.groupStatuses() ?? [],
-            audits: self.meta?.dutyReports.auditResults ?? [],
-            repairs: self.meta?.dutyReports.repairProgress ?? [],
-            store: await self.store?.status(),
-            masterKeys: await self.meta?.masterKeys.report(),
-            disk: await self.meta?.diskStatus,
-            clock: (self.cluster.clock.verdict, known: self.cluster.clock.knownClocks),
-            replicas: await self.meta?.divergenceStatuses() ?? []
-        ).json
     }
 }

@@ -83,10 +83,11 @@ package struct ClusterOperator: Sendable {
             }
             let node = self.record.descriptor
             var words = [
-                "node \(node.id): \(node.state)", "zone \(node.zone)", self.record.address,
+                "node \(node.id): \(node.state)", "zone \(node.zone)",
+                self.record.cacheSite?.summary ?? self.record.address,
                 "roles \(self.record.roles.names.joined(separator: ","))",
             ]
-            if !self.record.isRemoved { words.append("votes in \(list(self.votesIn))") }
+            if self.record.isPeer { words.append("votes in \(list(self.votesIn))") }
             if !self.learnsIn.isEmpty { words.append("learner in \(list(self.learnsIn))") }
             return words.joined(separator: ", ")
         }
@@ -161,6 +162,9 @@ package struct ClusterOperator: Sendable {
 
     /// Registers a node and creates its identity, which the caller writes to disk.
     package func add(_ joining: JoiningNode) async throws(OperatorError) -> NodeIdentity {
+        if let site = joining.site(of: NodeID(0)) {
+            try JoiningNode.checkHasOwnHost(site, among: try await self.nodes())
+        }
         let record = try await self.allocate { joining.record($0, among: $1) }
         let groups = self.cluster.groupTable?.groups ?? []
         return try joining.identity(
@@ -248,7 +252,7 @@ package struct ClusterOperator: Sendable {
         }
     }
 
-    private static func find(
+    static func find(
         _ node: NodeID, in nodes: [NodeRecord]
     ) throws(OperatorError) -> NodeRecord {
         guard let record = nodes.first(where: { $0.id == node }) else { throw .noSuchNode(node) }

@@ -1,5 +1,6 @@
 import Catalog
 import Cryptography
+import Gateway
 import IORuntime
 import Placement
 import Primitives
@@ -14,14 +15,18 @@ package struct JoiningNode: Sendable {
         /// The port to which the node's ID is added, as in `holdfast init`.
         package var basePort: Int?
         package var roles: NodeRoles
+        /// The URL of a cache node, or `nil` to use its address.
+        package var url: PublicURL?
 
         package init(
-            zone: String? = nil, host: String? = nil, basePort: Int? = nil, roles: NodeRoles = .all
+            zone: String? = nil, host: String? = nil, basePort: Int? = nil, roles: NodeRoles = .all,
+            url: PublicURL? = nil
         ) {
             self.zone = zone
             self.host = host
             self.basePort = basePort
             self.roles = roles
+            self.url = url
         }
     }
 
@@ -53,11 +58,41 @@ package struct JoiningNode: Sendable {
 
     /// Returns the record to register in group 0.
     package func record(_ node: NodeID, among nodes: [NodeRecord]) -> NodeRecord {
-        NodeRecord(
+        let site = self.site(of: node)
+        let neighbors = site == nil ? nodes.filter { $0.cacheSite == nil } : []
+        return NodeRecord(
             descriptor: NodeDescriptor(
-                id: node, zone: self.preferences.zone ?? Self.zone(of: node, among: nodes)),
+                id: node, zone: self.preferences.zone ?? Self.zone(of: node, among: neighbors)),
             address: self.plan(node, zone: "").peer.description,
-            roles: self.preferences.roles)
+            roles: self.preferences.roles, cacheSite: site)
+    }
+
+    /// Returns the initial settings of a cache node, or `nil` for any other node.
+    func site(of node: NodeID) -> CacheSite? {
+        guard self.preferences.roles.contains(.cache) else { return nil }
+        let plan = self.plan(node, zone: "")
+        let own = plan.https.isLoopback ? "http://\(plan.edge)" : "https://\(plan.https)"
+        return CacheSite(url: (self.preferences.url ?? PublicURL(own))?.description ?? own)
+    }
+
+    /// Checks that a cache node doesn't share its host with another node. Browsers would send it
+    /// that node's cookies, and its certificate would be valid for that node.
+    static func checkHasOwnHost(_ site: CacheSite, among nodes: [NodeRecord]) throws(OperatorError)
+    {
+        let host = Self.host(of: site)
+        for node in nodes where node.isPeer {
+            guard let address = SocketAddress(node.address), !address.isLoopback,
+                address.host == host
+            else { continue }
+            throw .refused(
+                "a cache node needs its own host, but \(address.host) is that of node \(node.id); "
+                    + "pass --url")
+        }
+    }
+
+    /// Returns the host name or IP address in a site's URL.
+    private static func host(of site: CacheSite) -> String? {
+        PublicURL(site.url).map { $0.name.filter { $0 != "[" && $0 != "]" } }
     }
 
     /// Returns the zone with the fewest active nodes, breaking ties by name. If every node has its
@@ -91,14 +126,18 @@ package struct JoiningNode: Sendable {
         now: Timestamp
     ) throws(OperatorError) -> NodeIdentity {
         let plan = self.plan(record.id, zone: record.descriptor.zone)
-        let known = (nodes + [record]).filter { !$0.isRemoved }.compactMap { record in
+        // A cache node knows only the edges, and its certificates are valid only for its own host.
+        let cacheHost = record.cacheSite.flatMap(Self.host)
+        let others = nodes.filter { $0.isPeer && (cacheHost == nil || $0.roles.contains(.edge)) }
+        let known = (others + [record]).compactMap { record in
             SocketAddress(record.address).map { (record.id, $0) }
         }
         let peers = Dictionary(known, uniquingKeysWith: { _, last in last })
         let configuration = NodeConfiguration(
             cluster: self.identity.configuration.cluster, node: plan.node, zone: plan.zone,
             roles: record.roles, peer: plan.peer, edge: plan.edge, https: plan.https,
-            admin: plan.admin, peers: peers, voters: voters.filter { peers[$0] != nil },
+            admin: plan.admin, peers: peers,
+            voters: cacheHost == nil ? voters.filter { peers[$0] != nil } : [],
             groups: groups)
         do throws(CertificateError) {
             let authority = try CertificateAuthority(self.identity.authority)
@@ -106,8 +145,10 @@ package struct JoiningNode: Sendable {
                 configuration: configuration,
                 authority: self.identity.authority.certificatePEM,
                 node: try authority.issue(
-                    node: plan.node, roles: record.roles, names: [plan.peer.host], now: now),
-                server: try authority.issueServer(names: NewCluster.serverNames(plan), now: now),
+                    node: plan.node, roles: record.roles,
+                    names: cacheHost == nil ? [plan.peer.host] : [], now: now),
+                server: try authority.issueServer(
+                    names: cacheHost.map { [$0] } ?? NewCluster.serverNames(plan), now: now),
                 masterKeys: record.roles.contains(.meta) ? self.masterKeys : nil, bootstrap: nil)
         } catch { throw .certificate(error) }
     }

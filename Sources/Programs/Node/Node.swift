@@ -1,6 +1,7 @@
 // Node assembles one process of a cluster from the edge, meta and store roles. Start with `Node`,
 // whose initializer gives the startup order, and `NodeStartup`, which has the steps. `NodeIdentity`
 // is what a node is, and `NodeSettingGroup` is the table of what an operator can tune.
+// A cache node runs `CacheNodeProcess` instead.
 //
 // The module also has the operator's side: `NewCluster` creates the identities of a cluster, and
 // `ClusterOperator` administers a running one. The caller supplies the `Environment` and the
@@ -87,8 +88,10 @@ package final class Node: Sendable {
         let edge = try await startup.startEdge(access, cluster)
         if let edge { router.serve(edge: edge) }
 
-        self.admin = try await startup.startAdmin(
-            cluster, peers: peers, meta: meta, store: store, edge: edge)
+        let status = MemberStatus(
+            identity: startup.identity, registry: startup.registry, cluster: cluster, peers: peers,
+            meta: meta, store: store, health: edge?.health ?? HealthEndpoints(cluster))
+        self.admin = try await startup.startAdmin(status, blocks: access.blocks)
         self.janitor = store.map { startup.makeJanitor($0, cluster) }
         (self.identity, self.registry) = (startup.identity, startup.registry)
         (self.loop, self.logger) = (startup.loop, startup.logger)

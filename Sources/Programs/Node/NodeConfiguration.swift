@@ -19,6 +19,8 @@ import Primitives
 ///     peers = 1@127.0.0.1:9201,2@127.0.0.1:9202,…
 ///     voters = 1,2,3,4,5         the voters when the identity was created
 ///     groups = 0,1,2
+///
+/// A cache node lists only the edges and itself as peers, and no voters.
 package struct NodeConfiguration: Equatable, Sendable {
     package var cluster: ClusterID
     package var node: NodeID
@@ -109,7 +111,7 @@ package struct NodeConfiguration: Equatable, Sendable {
         self.https = try read("https") { SocketAddress($0) }
         self.admin = try read("admin") { SocketAddress($0) }
         self.peers = try read("peers", Self.peers)
-        self.voters = try read("voters") { Self.list($0, Self.node) }
+        self.voters = try read("voters") { $0.isEmpty ? [] : Self.list($0, Self.node) }
         self.groups = try read("groups") { Self.list($0) { UInt32($0).map { GroupID($0) } } }
         try self.check()
     }
@@ -118,6 +120,7 @@ package struct NodeConfiguration: Equatable, Sendable {
     private func check() throws(Failure) {
         guard self.peers[self.node] == self.peer else { throw .contradictory(name: "peers") }
         guard Set(self.voters).count == self.voters.count,
+            !self.voters.isEmpty || self.roles.contains(.cache),
             self.voters.allSatisfy({ self.peers[$0] != nil })
         else { throw .contradictory(name: "voters") }
         // The reverse is allowed: a meta node that joined later isn't an initial voter.

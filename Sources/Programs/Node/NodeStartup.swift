@@ -1,10 +1,9 @@
 import Catalog
-import ChunkStore
 import ClusterClient
-import EdgeNode
 import HTTPTransport
 import IORuntime
 import MetaNode
+import ObjectAccess
 import OrderedStorage
 import PeerTransport
 import Primitives
@@ -122,11 +121,15 @@ struct NodeStartup: Sendable {
             throw .cannotListen(self.configuration.peer, "\(error)")
         }
         peers.setAddresses(self.security.known.addresses(besides: self.configuration))
-        let book = AddressBook(
+        let book = self.makeAddressBook(peers: peers)
+        cluster.onNodesChange { book.update(by: $0) }
+    }
+
+    func makeAddressBook(peers: PeerConnections?) -> AddressBook {
+        AddressBook(
             node: self.configuration.node, configured: self.configuration.peers, peers: peers,
             known: self.security.known, identityDirectory: self.options.identityDirectory,
             environment: self.environment, loop: self.loop, logger: self.logger)
-        cluster.onNodesChange { book.update(by: $0) }
     }
 
     // MARK: - Background tasks
@@ -163,12 +166,10 @@ struct NodeStartup: Sendable {
     }
 
     func startAdmin(
-        _ cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?, store: ChunkStore?,
-        edge: EdgeNode?
+        _ source: any AdminSource, blocks: BlockReader
     ) async throws(NodeError) -> HTTPServer {
         let responder = AdminAPI(
-            identity: self.identity, registry: self.registry, cluster: cluster, peers: peers,
-            meta: meta, store: store, health: edge?.health ?? HealthEndpoints(cluster))
+            source: source, blocks: blocks, host: self.configuration.admin.host)
         let admin = HTTPServer(self.environment, responder: responder)
         do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
             throw .cannotListen(self.configuration.admin, "\(error)")

@@ -98,7 +98,8 @@ package struct OperatorIdentity: Sendable {
         } catch { throw .unreadable(path: directory, "\(error)") }
     }
 
-    /// Returns the node configurations in a cluster directory, sorted by node ID. Blocks.
+    /// Returns the configurations in a cluster directory, except those of cache nodes, sorted by
+    /// node ID. Blocks.
     static func configurations(
         in directory: String, _ files: any FileSystem
     ) throws(OperatorError) -> [NodeConfiguration] {
@@ -106,7 +107,7 @@ package struct OperatorIdentity: Sendable {
         for identity in try Self.identityDirectories(in: directory, files) {
             found.append(try Self.configuration(in: identity, files))
         }
-        return found
+        return found.filter { !$0.roles.contains(.cache) }
     }
 
     private static func configuration(

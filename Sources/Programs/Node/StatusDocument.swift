@@ -35,6 +35,8 @@ package struct StatusDocument: Sendable {
     package let clock: (verdict: ClockVerdict, known: Int)?
     /// How this node's replicas compare with the other replicas of their groups.
     package let replicas: [(group: GroupID, isFenced: Bool, differing: [NodeID])]
+    /// The caches of all edges and cache nodes. A cache node knows only its own.
+    package let caches: [CacheOverview]
 
     package init(
         configuration: NodeConfiguration, isReady: Bool, toleratedLosses: Int?,
@@ -44,7 +46,8 @@ package struct StatusDocument: Sendable {
         repairs: [(group: GroupID, result: RepairProgress)] = [], store: StoreStatus?,
         masterKeys: MasterKeyReport? = nil,
         disk: DiskSpaceRule? = nil, clock: (verdict: ClockVerdict, known: Int)? = nil,
-        replicas: [(group: GroupID, isFenced: Bool, differing: [NodeID])] = []
+        replicas: [(group: GroupID, isFenced: Bool, differing: [NodeID])] = [],
+        caches: [CacheOverview] = []
     ) {
         self.configuration = configuration
         self.isReady = isReady
@@ -59,6 +62,7 @@ package struct StatusDocument: Sendable {
         self.disk = disk
         self.clock = clock
         self.replicas = replicas
+        self.caches = caches
     }
 
     package var json: String { String(decoding: self.document.line, as: UTF8.self) }
@@ -83,6 +87,9 @@ package struct StatusDocument: Sendable {
         if let disk = self.disk { members.append(.init("disk", Self.describe(disk))) }
         if let clock = self.clock {
             members.append(.init("clock", Self.describe(clock.verdict, clock.known)))
+        }
+        if !self.caches.isEmpty {
+            members.append(.init("caches", .array(self.caches.map(Self.describe))))
         }
         members.append(.init("divergences", .array(self.divergences)))
         return .object(members)
@@ -109,6 +116,19 @@ package struct StatusDocument: Sendable {
 
     private static func describe(_ link: PeerLink) -> JSONValue {
         ["node": .number("\(link.node)"), "state": .text("\(link.state)")]
+    }
+
+    private static func describe(_ cache: CacheOverview) -> JSONValue {
+        let report = cache.report
+        return [
+            "node": .number("\(cache.record.id)"), "zone": .text(cache.record.descriptor.zone),
+            "role": .text(cache.role), "isUp": .bool(cache.isUp),
+            "hitPercent": report.hitRatio.map { .integer(Int($0 * 100)) } ?? .null,
+            "memoryBytes": .integer(report.memory.bytes), "diskBytes": .integer(report.disk.bytes),
+            "originBytes": .integer(report.origin.bytes),
+            "diskUsedBytes": .integer(report.diskUsedBytes),
+            "diskLimitBytes": .integer(report.diskLimitBytes),
+        ]
     }
 
     private static func describe(_ store: StoreStatus) -> JSONValue {
@@ -190,6 +210,7 @@ package struct StatusDocument: Sendable {
 
     /// The current durability guarantee, in words.
     private var durability: String {
+        if self.configuration.roles.contains(.cache) { return "none: a cache holds only copies" }
         guard !self.links.contains(where: { $0.state == .down }) else {
             return "unknown: the node cannot reach all of its peers"
         }

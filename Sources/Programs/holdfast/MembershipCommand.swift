@@ -1,4 +1,5 @@
 import Cryptography
+import Gateway
 import IORuntime
 import Node
 import Primitives
@@ -27,6 +28,7 @@ struct MembershipCommand {
           --base-port P    add: listen on P+ID, P+100+ID, P+200+ID and P+400+ID
                            (default: the base port of an existing node)
           --roles LIST     add: any of meta,store,edge (default: all three), or cache
+          --url URL        add: the URL of a cache node; see holdfast help cache
           --force          drain: proceed even if fewer than three nodes would remain
           --lost           remove: skip the drain, because the node is permanently gone
           --accept-loss N  remove: accept losing the last copy of exactly N chunks
@@ -34,7 +36,7 @@ struct MembershipCommand {
         """
     static let verbs = ["list", "add", "drain", "undrain", "remove"]
     static let flags = ["lost", "force"]
-    static let values = ["dir", "zone", "host", "base-port", "roles", "accept-loss"]
+    static let values = ["dir", "zone", "host", "base-port", "roles", "url", "accept-loss"]
     private static let basePortRange = 1024...65_000
     /// How long the command waits for a drain. The drain continues after that.
     private static let drainTimeout: Duration = .seconds(600)
@@ -65,12 +67,14 @@ struct MembershipCommand {
         guard let roles = names.map({ NodeRoles(names: $0) }) ?? NodeRoles.all else {
             throw .usage("--roles must list any of meta, store and edge, or be cache")
         }
+        let url = try options.cacheURL()
+        if url != nil, roles != .cache { throw .option("url", requires: "add --roles cache") }
         let sources = SettingSources(options: options)
         do throws(SettingsError) {
             self.preferences = JoiningNode.Preferences(
                 zone: options.value("zone"), host: options.value("host"),
                 basePort: try sources.number("base-port", in: Self.basePortRange),
-                roles: roles)
+                roles: roles, url: url)
             self.acceptedLoss = try sources.number("accept-loss", in: 0...Int.max) ?? 0
         } catch { throw .settings(error) }
         self.isLost = options.isGiven("lost")
@@ -135,9 +139,12 @@ struct MembershipCommand {
                 "registered node \(node), but cannot write its identity: \(error). Run `holdfast "
                     + "node remove \(node) --lost`, then add it again")
         }
+        let configuration = made.configuration
+        let role = configuration.roles.intersection([.edge, .cache]).names.first
+        let listener = role.map { "\($0) \(configuration.edge) " } ?? ""
         OutputLine.write(
-            "added node \(node) in zone \(made.configuration.zone): \(target)\nedge "
-                + "\(made.configuration.edge) admin \(made.configuration.admin)")
+            "added node \(node) in zone \(configuration.zone): \(target)\n"
+                + "\(listener)admin \(configuration.admin)")
         try await self.updateShellVariables(removed: cluster.removedNodes, environment)
     }
 

@@ -10,7 +10,7 @@ enum StatusCommand {
 
             Query the admin port of each node. Show its zone and roles, the groups that it
             leads, Raft terms, applied entries and lag, chunks and disk space, broken links
-            between nodes, and how many failures the cluster can tolerate.
+            between nodes, cache hits, and how many failures the cluster can tolerate.
 
             Exits with 1 if the cluster is degraded: a node is down, unreachable or joining,
             a link is broken or lossy, a group has no leader, a log is recovering, copies

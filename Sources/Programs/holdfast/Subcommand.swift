@@ -40,6 +40,7 @@ struct Subcommand: Sendable {
         VerifyCommand.subcommand,
         InitCommand.subcommand,
         NodeCommand.subcommand,
+        CacheCommand.subcommand,
         LayoutCommand.subcommand,
         KeyCommand.subcommand,
         UserCommand.subcommand,

@@ -86,6 +86,22 @@ package struct NodeStatus: Codable, Equatable, Sendable {
         package let bytesPerSecond: UInt64
     }
 
+    /// The cache of an edge or a cache node. The bytes are those served since its process started.
+    package struct Cache: Codable, Equatable, Sendable {
+        package let node: UInt32
+        package let zone: String
+        /// Either `edge` or `cache`.
+        package let role: String
+        package let isUp: Bool
+        /// The share of reads that were hits, or `nil` before the first read.
+        package let hitPercent: Int?
+        package let memoryBytes: UInt64
+        package let diskBytes: UInt64
+        package let originBytes: UInt64
+        package let diskUsedBytes: UInt64
+        package let diskLimitBytes: UInt64
+    }
+
     package let node: UInt32
     package let cluster: String
     package let zone: String
@@ -108,6 +124,8 @@ package struct NodeStatus: Codable, Equatable, Sendable {
     package let disk: Disk?
     /// The repair status of the groups that the node leads, if reported.
     package let repairs: [Repairs]?
+    /// The caches that the node knows of, if it is an edge or a cache node.
+    package let caches: [Cache]?
 
     package init?(json: [UInt8]) {
         guard let status = JSONValue(json)?.decode(as: NodeStatus.self) else { return nil }
@@ -179,7 +197,23 @@ package struct StatusClient: Sendable {
     }
 
     private func status(of address: SocketAddress) async throws(NodeStatusError) -> NodeStatus {
-        guard let request = Self.request(to: address) else { throw .unreachable }
+        let body = try await self.send(.get, "/status", to: address)
+        guard let result = NodeStatus(json: body) else { throw .malformed }
+        return result
+    }
+
+    /// Empties the memory and disk tiers of a node on this machine.
+    package func purgeCache(at address: SocketAddress) async throws(NodeStatusError) {
+        _ = try await self.send(.delete, "/cache", to: address)
+    }
+
+    private func send(
+        _ method: Method, _ path: String, to address: SocketAddress
+    ) async throws(NodeStatusError) -> [UInt8] {
+        let request: OutgoingRequest
+        do throws(HeaderError) {
+            request = try OutgoingRequest(method, target: path, host: address.description)
+        } catch { throw .unreachable }
         let body: [UInt8]
         let status: Status
         do throws(HTTPClientError) {
@@ -195,15 +229,6 @@ package struct StatusClient: Sendable {
             throw .noAnswer
         }
         guard status.isSuccess else { throw .refused(status: status.rawValue) }
-        guard let result = NodeStatus(json: body) else { throw .malformed }
-        return result
-    }
-
-    private static func request(to address: SocketAddress) -> OutgoingRequest? {
-        do throws(HeaderError) {
-            return try OutgoingRequest(.get, target: "/status", host: address.description)
-        } catch {
-            return nil
-        }
+        return body
     }
 }

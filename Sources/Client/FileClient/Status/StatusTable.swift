@@ -12,7 +12,9 @@ package struct StatusTable: Sendable {
     }
 
     package var lines: [String] {
-        self.nodeLines + [""] + self.groupLines + self.closingLines
+        let caches = CacheTable(self.results)
+        let cacheLines = caches.isInUse ? caches.lines + [""] : []
+        return self.nodeLines + [""] + self.groupLines + cacheLines + self.closingLines
     }
 
     /// The node table, which fits 80 columns. Roles and versions appear only if the nodes differ.

@@ -10,7 +10,7 @@ package struct CacheSite: Equatable, Sendable {
     package static let maxNetworks = 256
     package static let defaultStaleness: Duration = .seconds(5)
     /// The valid values of `maxStaleness`. The lower bound covers one poll of the feed.
-    package static let stalenessRange: ClosedRange<Duration> = .seconds(2)...(.seconds(7 * 86_400))
+    package static let stalenessSeconds: ClosedRange<Int64> = 2...7 * 86_400
 
     /// The scheme and host at which clients reach the node, such as `https://cache.example.net`.
     package var url: String

@@ -6,9 +6,12 @@ import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
+import ObjectAccess
+import Placement
 import Primitives
+import Signing
 
-/// The read-only view of the cluster for administrators. Changes are made on the command line.
+/// The read-only views of the cluster. Changes are made on the command line.
 enum ClusterOperations {
     private static let timeout: Duration = .seconds(2)
 
@@ -20,6 +23,9 @@ enum ClusterOperations {
             .ok,
             .object([
                 Member("nodes", .array(overview.nodes.map(Self.describe))),
+                Member(
+                    "caches",
+                    .array(request.drives.objects.metadata.cluster.caches.map(Self.describe))),
                 Member("copies", overview.copies.map { .size(UInt64($0)) } ?? .null),
                 Member(
                     "tolerated_losses",
@@ -39,6 +45,54 @@ enum ClusterOperations {
                         Member("unreachable_groups", .size(UInt64(max(0, overview.silentGroups)))),
                     ])),
             ]))
+    }
+
+    /// Lists the edges and cache nodes for any user, and names the caller's own cache node.
+    static func listEdges(_ request: FilesRequest) async throws(Refusal) {
+        let (cluster, exchange) = (request.drives.objects.metadata.cluster, request.exchange)
+        let edges = cluster.caches.compactMap { node -> JSONValue? in
+            let record = node.record
+            // Behind a proxy, the edges' own addresses are of no use to clients, and stay private.
+            let own =
+                exchange.hasPublicURL
+                ? exchange.origin : record.edgeURL(prefersHTTPS: exchange.isSecure)
+            guard let url = record.cacheSite?.url ?? own else { return nil }
+            return .object([
+                Member("id", .integer(record.id.rawValue)),
+                Member("zone", .text(record.descriptor.zone)), Member("role", .text(node.role)),
+                Member("url", .text(url)), Member("up", .bool(node.isUp)),
+            ])
+        }
+        let site = IPAddress(exchange.clientAddress).flatMap { cluster.cacheSite(for: $0) }
+        await request.respond(
+            .ok,
+            .object([
+                Member("edges", .array(edges)),
+                Member("cache_url", site.map { .text($0.url) } ?? .null),
+            ]))
+    }
+
+    private static func describe(_ cache: CacheOverview) -> JSONValue {
+        let (record, report) = (cache.record, cache.report)
+        let site = record.cacheSite.map { site in
+            JSONValue.object([
+                Member("url", .text(site.url)),
+                Member("networks", .array(site.networks.map { .text($0.description) })),
+                Member("max_staleness_seconds", .integer(site.maxStaleness.components.seconds)),
+                Member("forwarding", .bool(site.allowsForwarding)),
+            ])
+        }
+        return .object([
+            Member("id", .integer(record.id.rawValue)),
+            Member("zone", .text(record.descriptor.zone)), Member("role", .text(cache.role)),
+            Member("up", .bool(cache.isUp)), Member("site", site ?? .null),
+            Member("hit_ratio", report.hitRatio.map { .number("\($0)") } ?? .null),
+            Member("memory_bytes", .size(report.memory.bytes)),
+            Member("disk_bytes", .size(report.disk.bytes)),
+            Member("origin_bytes", .size(report.origin.bytes)),
+            Member("disk_used", .size(report.diskUsedBytes)),
+            Member("disk_size", .size(report.diskLimitBytes)),
+        ])
     }
 
     private static func describe(_ node: ClusterOverview.Node) -> JSONValue {

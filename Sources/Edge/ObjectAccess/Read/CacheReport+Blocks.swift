@@ -1,0 +1,14 @@
+import ClusterClient
+
+extension CacheReport {
+    /// Reads the current numbers of a process.
+    package init(_ blocks: BlockReader) {
+        let status = blocks.status
+        self.init()
+        self.memory = Tier(reads: status.memory.hits, bytes: status.memory.hitBytes)
+        self.disk = Tier(reads: status.disk.hits, bytes: status.disk.hitBytes)
+        self.origin = Tier(reads: status.misses, bytes: status.missBytes)
+        self.diskUsedBytes = status.disk.usedBytes
+        self.diskLimitBytes = status.disk.capacityBytes
+    }
+}

@@ -1,0 +1,35 @@
+import Catalog
+import Placement
+import Primitives
+import Signing
+
+extension ClusterOperator {
+    /// Changes the settings of a cache node. They reach it within a few seconds.
+    ///
+    /// - Returns: The new settings.
+    /// - Throws: `OperatorError.noSuchNode`, or `.refused` if the node isn't a cache node.
+    package func changeCacheSite(
+        of node: NodeID, _ change: (inout CacheSite) -> Void
+    ) async throws(OperatorError) -> CacheSite {
+        let nodes = try await self.nodes()
+        var record = try Self.find(node, in: nodes)
+        guard var site = record.cacheSite else {
+            throw .refused("node \(node) is not a cache node; see `holdfast node list`")
+        }
+        change(&site)
+        try JoiningNode.checkHasOwnHost(site, among: nodes)
+        record.cacheSite = site
+        try await self.set(record.descriptor.state, of: record)
+        return site
+    }
+}
+
+extension CacheSite {
+    /// The settings, as the command line shows them.
+    package var summary: String {
+        let networks = self.networks.map(\.description).joined(separator: " ")
+        return "\(self.url), networks \(networks.isEmpty ? "none" : networks), "
+            + "max staleness \(self.maxStaleness.components.seconds)s, "
+            + "forwarding \(self.allowsForwarding ? "on" : "off")"
+    }
+}
