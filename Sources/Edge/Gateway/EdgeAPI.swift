@@ -4,6 +4,7 @@
 // Start with `EdgeAPI`, which every API implements, then `APIExchange` (one request and its
 // response) and `Refusal` (an error response). `RequestAuthenticator` verifies S3 signatures,
 // `UserAuthenticator` verifies sessions and passwords, and `ObjectResponse` serves stored content.
+// `LeaseTable` lets cache nodes, and the edge itself, repeat a response without its API.
 
 import HTTPSyntax
 
