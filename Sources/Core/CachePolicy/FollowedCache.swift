@@ -1,7 +1,7 @@
 // CachePolicy decides what an edge may cache and for how long, without any I/O. Start with
 // `FollowedCache`, which stays coherent by following each Raft group's invalidations. A replica
 // buffers them in an `InvalidationRing` and sends them as `InvalidationUpdate`s. `SieveCache` is
-// the general-purpose, size-bounded map underneath.
+// the general-purpose, size-bounded map underneath. `DiskIndex` decides what a disk cache holds.
 
 import Primitives
 
