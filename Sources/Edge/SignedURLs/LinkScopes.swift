@@ -1,4 +1,5 @@
 import Catalog
+import Gateway
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -25,6 +26,13 @@ package final class LinkScope: Sendable {
         self.revoked = revoked
         self.epochs = SignedURLAPI.epochs(of: links, keyEpoch: user?.keyEpoch ?? 0)
         self.isSuspended = user?.isDisabled == true || bucket.isDrive
+    }
+
+    /// Returns all that a link to one of the bucket's objects depends on.
+    func tags(of key: ObjectKey) -> [LeaseTag] {
+        let owner = self.bucket.owner.text
+        let user = UserName.reserved.contains(owner) ? nil : UserName(owner)
+        return [.signingKeys, .object(self.bucket.name, key)] + (user.map { [.user($0)] } ?? [])
     }
 }
 

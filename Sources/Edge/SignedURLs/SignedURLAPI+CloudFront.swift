@@ -89,6 +89,11 @@ extension SignedURLAPI {
             return true
         }
         self.links.allowed()
+        // Otherwise the signature is in cookies, which a later request may lack.
+        if let query = head.query, Self.names(Self.keyParameter, in: query) {
+            try await self.allowReuse(
+                of: exchange, for: object, until: policy.expirySeconds, network: policy.network)
+        }
         var response = ObjectResponse()
         response.overrides = try Self.overrides(head.query, claim.coverage(of: request, by: policy))
         response.defaultMaxAge = Self.maxAge(until: policy.expirySeconds, now)
@@ -103,10 +108,7 @@ extension SignedURLAPI {
         of claim: CloudFrontClaim, _ signer: Signer, to object: ObjectName,
         _ request: CloudFrontRequest, _ deadline: Instant
     ) async throws(Refusal) {
-        let scope: LinkScope
-        do throws(AccessError) {
-            scope = try await self.scopes.scope(of: object.bucket, deadline: deadline)
-        } catch { throw Refusal(of: error) }
+        let scope = try await self.scope(of: object.bucket, deadline: deadline)
         let mayRead = Authority.allows(
             Principal(signer.grant.owner), to: "GetObject", .object(object),
             ownedBy: scope.bucket.owner)

@@ -108,6 +108,9 @@ package final class SignedURLAPI: EdgeAPI {
         self.links.allowed()
         switch exchange.head.method {
         case .get, .head:
+            try await self.allowReuse(
+                of: exchange, for: ObjectName(bucket: bucket, key: key),
+                until: link.policy.expirySeconds, network: link.policy.network)
             let now = self.environment.wallClock
             var response = ObjectResponse()
             response.defaultMaxAge = Self.maxAge(until: link.policy.expirySeconds, now)
@@ -127,13 +130,31 @@ package final class SignedURLAPI: EdgeAPI {
     func revocation(
         of link: Link, into bucket: BucketName, deadline: Instant
     ) async throws(Refusal) -> LinkRefusal? {
-        let scope: LinkScope
-        do throws(AccessError) {
-            scope = try await self.scopes.scope(of: bucket, deadline: deadline)
-        } catch { throw Refusal(of: error) }
+        let scope = try await self.scope(of: bucket, deadline: deadline)
         return link.revocation(
             epochs: scope.epochs,
             isRevoked: scope.isSuspended || scope.revoked.contains(link.policy.id.rawValue))
+    }
+
+    func scope(of bucket: BucketName, deadline: Instant) async throws(Refusal) -> LinkScope {
+        do throws(AccessError) {
+            return try await self.scopes.scope(of: bucket, deadline: deadline)
+        } catch { throw Refusal(of: error) }
+    }
+
+    private static let maxReuseSeconds: Int64 = 7 * 86_400
+
+    /// Lets caches serve the request's URL again without asking this API.
+    func allowReuse(
+        of exchange: APIExchange, for object: ObjectName, until expirySeconds: Int64,
+        network: IPNetwork?
+    ) async throws(Refusal) {
+        let scope = try await self.scope(of: object.bucket, deadline: exchange.deadline)
+        // The signer of a CloudFront URL can choose any number.
+        let end = min(expirySeconds, self.environment.wallClock.seconds + Self.maxReuseSeconds)
+        exchange.allowReuse(
+            until: Timestamp(milliseconds: end * 1_000), network: network,
+            tags: scope.tags(of: object.key))
     }
 
     /// Returns the epochs that bind a link to one bucket and to its owner's password.

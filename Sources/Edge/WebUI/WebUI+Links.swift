@@ -96,6 +96,10 @@ extension WebUI {
         }
         // A preview reveals the content, so it would bypass a download limit.
         let hasPreview = link.terms.maxDownloads == nil
+        if link.password == nil, link.terms.maxDownloads == nil {
+            exchange.allowReuse(
+                until: link.expires, tags: [.drive(drive), .user(link.creator)], age: .current)
+        }
         if !found.item.isFolder, hasPreview, query?.hasPrefix("thumbnail=") == true {
             return try await self.sendThumbnail(of: found.item, opened, exchange)
         }

@@ -150,13 +150,24 @@ enum DownloadURLOperations {
     // MARK: Serving
 
     static func get(_ request: FilesRequest) async throws(Refusal) {
-        let version = try VersionOperations.id(request.captures[1])
-        try await ContentOperations.send(try request.file, version: version, request)
+        let (file, version) = try self.open(request)
+        try await ContentOperations.send(file, version: version, request)
     }
 
     static func getThumbnail(_ request: FilesRequest) async throws(Refusal) {
-        let version = try VersionOperations.id(request.captures[1])
-        try await ThumbnailOperations.send(try request.file, version: version, request)
+        let (file, version) = try self.open(request)
+        try await ThumbnailOperations.send(file, version: version, request)
+    }
+
+    /// Returns what the request's URL names, and lets caches serve that URL again.
+    private static func open(_ request: FilesRequest) throws(Refusal) -> (FileReference, VersionID)
+    {
+        guard let url = request.signedURL else { throw .notSignedIn }
+        let file = try request.file
+        request.exchange.allowReuse(
+            until: url.expires, network: url.policy.network,
+            tags: [.signingKeys, .drive(file.drive), .user(url.subject.user)])
+        return (file, try VersionOperations.id(request.captures[1]))
     }
 
     private static let anyOrigin = CrossOriginRule(

@@ -27,8 +27,7 @@ enum ThumbnailOperations {
         }
         var response = ObjectResponse()
         // A version's thumbnail never changes.
-        let freshness = version == nil ? "no-cache" : "max-age=31536000, immutable"
-        response.overrides = [("cache-control", "private, \(freshness)")]
+        response.defaultMaxAge = version == nil ? 0 : 365 * 86_400
         try await response.serve(
             thumbnail, in: file.drive, of: request.drives.objects, to: exchange)
     }

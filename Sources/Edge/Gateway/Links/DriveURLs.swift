@@ -43,6 +43,8 @@ package struct DriveURLs: Sendable {
     package struct Verified: Sendable {
         package let policy: LinkPolicy
         package let subject: Subject
+        /// When the URL or its session expires.
+        package let expires: Timestamp
     }
 
     private let links: LinkAuthenticator
@@ -98,12 +100,14 @@ package struct DriveURLs: Sendable {
         var subject = Subject(name)
         subject.teams = current.user.teams
         subject.origin = RequestOrigin(address: exchange.clientAddress, label: "signed URL")
+        var expires = Timestamp(milliseconds: min(link.policy.expirySeconds, .max / 1_000) * 1_000)
         if let signedIn = current.signedIn {
+            expires = min(expires, signedIn.session.expires)
             subject.scope = signedIn.session.fileScope
             self.users.requireTeams(of: signedIn, for: exchange)
         }
         self.links.allowed()
-        return Verified(policy: link.policy, subject: subject)
+        return Verified(policy: link.policy, subject: subject, expires: expires)
     }
 
     private struct Current {

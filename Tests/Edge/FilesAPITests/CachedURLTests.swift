@@ -1,0 +1,90 @@
+import Formats
+import HTTPSyntax
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Testing
+
+/// Which URLs caches may serve again, and which name the client's cache node.
+@Suite struct CachedURLTests {
+    /// Requests a URL twice at another edge, and returns whether the second request was a hit.
+    private static func isReused(
+        _ url: String, _ client: APIClient, headers: [String: String] = [:]
+    ) async throws -> Bool {
+        var status: String?
+        for _ in 0..<2 {
+            try await client.wait(.milliseconds(300))
+            status = try await client.anonymous.at(1).expect(200, "GET \(url)", headers: headers)
+                .headers.text("cache-status")
+        }
+        return status?.contains("hit") == true
+    }
+
+    /// The first lease of a group is dropped when the edge starts following that group.
+    private static func expectReuse(_ url: String, _ client: APIClient) async throws {
+        try await client.eventually { try await Self.isReused(url, client) }
+    }
+
+    private static func signed(_ file: JSONValue, _ client: APIClient) async throws -> JSONValue {
+        try await client.expect(200, "POST download-urls", ["files": [file]]).value("files.0")
+    }
+
+    @Test func `download URLs, share links and their thumbnails are reused`() throws {
+        try APIClient.run { ada, ben in
+            let id = try await ben.create("ben/a.gif", "GIF89a")
+            try await ben.grant("viewer", on: id, to: "ada")
+            // The simulated thumbnail process fails at random.
+            try await ben.eventually {
+                try await ben.request("GET files/\(id)/thumbnail").status == .ok
+            }
+            let link = try await ben.link(id)
+            let urls = [
+                try await Self.signed(["id": .text(id)], ada).string("url"),
+                try await Self.signed(["id": .text(id), "thumbnail": true], ada).string("url"),
+                link.string("path"), "\(link.string("path"))?thumbnail=1",
+            ]
+            for url in urls { try await Self.expectReuse(url, ben) }
+            // A browser gets the link's page, not what was kept for other clients.
+            let page = try await ben.anonymous.at(1).expect(
+                200, "GET \(link.string("path"))", headers: ["Accept": "text/html"])
+            expectTrue(page.text.hasPrefix("<!doctype html>"))
+
+            try await ben.call("DELETE", "/v1/files/\(id)/grants/ada")
+            try await ben.call("DELETE", "/v1/files/\(id)/links/\(link.string("id"))")
+            try await ben.waitForRevocation()
+            for url in urls { try await ben.anonymous.at(1).expect(404, "GET \(url)") }
+        }
+    }
+
+    @Test func `links to a bucket and CloudFront URLs are reused, but signed cookies aren't`()
+        throws
+    {
+        try APIClient.run(hasAllSlots: true) { _, ben in
+            let account = try await RevocationAccount(ben, drive: "ben")
+            for credential in [RevocationProbe.Credential.bucketLink, .cloudFrontURL] {
+                let probe = try #require(account.probes.first { $0.credential == credential })
+                let url = String(probe.line.dropFirst("GET ".count))
+                try await Self.expectReuse(url, ben)
+                guard credential == .cloudFrontURL else { continue }
+                let parts = url.split(separator: "?").map(String.init)
+                let cookies = parts[1].split(separator: "&").map { "CloudFront-\($0)" }
+                let headers = ["Cookie": cookies.joined(separator: "; ")]
+                expectTrue(!(try await Self.isReused(parts[0], ben, headers: headers)))
+            }
+        }
+    }
+
+    @Test func `a link with a password is checked for every request`() throws {
+        try APIClient.run { _, ben in
+            let id = try await ben.create("ben/a", "secret")
+            try await Self.expectReuse(try await ben.link(id).string("path"), ben)
+            let path = try await ben.link(id, ["password": "open sesame"]).string("path")
+            let cookie = try await ben.anonymous.expect(
+                303, "POST \(path)", text: "password=open+sesame"
+            )
+            .requiredHeader("set-cookie").prefix { $0 != ";" }
+            expectTrue(!(try await Self.isReused(path, ben, headers: ["Cookie": String(cookie)])))
+            expectTrue(try await ben.anonymous.at(1).get(path).text != "secret")
+        }
+    }
+}
