@@ -130,8 +130,8 @@ let all: [Target] = [
     module(
         "Sources/Edge/CacheNode",
         """
-        Catalog ClusterClient Cryptography Gateway HTTPSyntax HTTPTransport IORuntime Primitives
-        Telemetry Wire
+        CachePolicy Catalog ClusterClient Cryptography EdgeNode FilesAPI Formats Gateway HTTPSyntax
+        HTTPTransport IORuntime ObjectAccess Primitives SignedURLs Signing Telemetry Wire
         """),
     module(
         "Sources/Edge/DriveAccess",
@@ -209,9 +209,9 @@ let all: [Target] = [
     module(
         "Sources/Programs/Node",
         """
-        Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography DriveAccess EdgeNode
-        Formats Gateway HTTPSyntax HTTPTransport IORuntime MetaNode ObjectAccess OrderedStorage
-        PeerTransport Placement Primitives Settings Signing StoreNode Telemetry Wire
+        CacheNode Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography DriveAccess
+        EdgeNode Formats Gateway HTTPSyntax HTTPTransport IORuntime MetaNode ObjectAccess
+        OrderedStorage PeerTransport Placement Primitives Settings Signing StoreNode Telemetry Wire
         """),
     program(
         "Sources/Programs/holdfast",
@@ -233,9 +233,9 @@ let all: [Target] = [
     module(
         "Sources/Testing/Simulation",
         """
-        Catalog ChunkStore ClusterClient Consensus Cryptography EdgeNode FileClient HTTPSyntax
-        HTTPTransport IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage Placement
-        Primitives SimulatedRuntime StoreNode Telemetry Wire
+        CacheNode Catalog ChunkStore ClusterClient Consensus Cryptography EdgeNode FileClient
+        HTTPSyntax HTTPTransport IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage
+        Placement Primitives SimulatedRuntime StoreNode Telemetry Wire
         """),
     module(
         "Sources/Testing/SyncSimulation",
@@ -256,7 +256,7 @@ let all: [Target] = [
         "Tests/Support/SimulatedAPI",
         """
         Catalog CatalogNames ClusterClient Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
-        IORuntime MetaNode Node ObjectAccess Primitives SimulatedRuntime Simulation Wire
+        IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedRuntime Simulation Wire
         """),
     module("Tests/Support/StoreContract", "OrderedStorage Primitives"),
     module("Tests/Support/TestSupport", ""),
@@ -386,7 +386,7 @@ let all: [Target] = [
     tests(
         "Tests/Testing/SimulationTests",
         """
-        Catalog CatalogNames ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
+        CacheNode Catalog CatalogNames ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
         DriveAccess FileClient Formats HTTPSyntax HTTPTransport IORuntime Linearizability MetaNode
         Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
         SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire

@@ -52,7 +52,7 @@ package final class OriginClient: Sendable {
     private static let maxConnections = 4_096
     private static let maxAssignmentBytes = 1 << 20
 
-    private let node: NodeID
+    let node: NodeID
     private let loop: any EventLoop
     private let clients: [(loop: any EventLoop, client: HTTPClient)]
     private let delegate: Delegate
@@ -261,7 +261,7 @@ package final class OriginClient: Sendable {
         }
     }
 
-    private static func request(_ method: Method, _ path: String) -> OutgoingRequest {
+    static func request(_ method: Method, _ path: String) -> OutgoingRequest {
         do throws(HeaderError) {
             return try OutgoingRequest(method, target: path, host: "edge")
         } catch { brokenInvariant("the path is a valid target") }

@@ -175,7 +175,7 @@ package final class EdgeNode: Sendable {
     package func beginDrain() -> Instant {
         self.plain.disableKeepAlive()
         self.secure?.disableKeepAlive()
-        return self.health.beginDrain()
+        return self.health.drain.raise(at: self.cluster.loop.now)
     }
 
     /// Stops accepting requests, ends long polls and WebSockets, and waits for the other requests.

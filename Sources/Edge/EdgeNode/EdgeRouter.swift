@@ -63,7 +63,7 @@ final class EdgeRouter: HTTPResponder {
         if case .bucket(let name) = host { bucket = name }
         // Load balancers send any host name, and must not be rate limited or fill the log.
         if bucket == nil, HealthEndpoints.handles(request.head) {
-            self.health.noteBalancer(at: began)
+            self.health.drain.noteBalancer(at: began)
             return await self.health.respond(to: request.head, transport)
         }
         let exchange = APIExchange(

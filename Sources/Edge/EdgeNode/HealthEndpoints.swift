@@ -9,33 +9,15 @@ import Synchronization
 /// node can serve requests. Both are on the admin port and on an edge's listeners.
 package final class HealthEndpoints: Sendable {
     private static let livenessPath = Array("/healthz".utf8)
-    private static let readinessPath = Array("/readyz".utf8)
-    /// How long a load balancer takes to notice that `/readyz` fails. The configurations in
-    /// `ops/proxy` check every second, and act on the second failure.
-    private static let noticePeriod: Duration = .seconds(3)
-    /// How long after its last check a load balancer is assumed to exist.
-    private static let balancerLifetime: Duration = .seconds(15)
+    package static let readinessPath = Array("/readyz".utf8)
     /// How often checks refresh the node records, which otherwise show a removal only after 5 s.
     private static let refreshPeriod: Duration = .milliseconds(500)
 
     private let cluster: ClusterClient
-    private let lastCheck = Mutex<Instant?>(nil)
+    let drain = DrainSignal()
     private let lastRefresh = Mutex<Instant?>(nil)
-    private let isDraining = Atomic(false)
 
     package init(_ cluster: ClusterClient) { self.cluster = cluster }
-
-    /// Makes `/readyz` fail permanently, and returns when load balancers will have noticed.
-    func beginDrain() -> Instant {
-        self.isDraining.store(true, ordering: .relaxed)
-        let now = self.cluster.loop.now
-        let last = self.lastCheck.withLock { $0 }
-        guard let last, now - last < Self.balancerLifetime else { return now }
-        return now + Self.noticePeriod
-    }
-
-    /// Records a check on an edge's listener, where load balancers send theirs.
-    func noteBalancer(at now: Instant) { self.lastCheck.withLock { $0 = now } }
 
     /// Returns whether a request is a health check. The paths are also valid bucket names, but a
     /// request for a bucket has a signature in its query or its headers.
@@ -65,7 +47,7 @@ package final class HealthEndpoints: Sendable {
     /// Returns why the node can't serve requests, or `nil` if it can.
     package func notReadyReason() async -> String? {
         let cluster = self.cluster
-        if self.isDraining.load(ordering: .relaxed) { return "draining" }
+        if self.drain.isRaised { return "draining" }
         if cluster.isRemoved(cluster.node) { return "removed from the cluster" }
         if cluster.incarnation == nil { return "starting" }
         self.refreshNodes()

@@ -4,7 +4,7 @@ import HTTPSyntax
 
 extension Refusal {
     /// Returns the refusal as a problem document (RFC 9457). Its `type` ends with the error code.
-    func problem(_ id: RequestID) -> JSONValue {
+    package func problem(_ id: RequestID) -> JSONValue {
         var members = [
             Member("type", .text("https://holdfast.invalid/problems/\(self.code)")),
             Member("title", .text("\(self.status.phrase)")),

@@ -163,6 +163,9 @@ package final class AccessLease: Sendable {
         return failure
     }
 
+    /// Ends access without waiting for the next check.
+    package func revoke() { self.state.withLock { $0.isRevoked = true } }
+
     var isRevoked: Bool { self.state.withLock { $0.isRevoked } }
 
     // MARK: Clients that disconnect

@@ -70,6 +70,7 @@ package final class HTTPClientResponse {
     /// - Throws: `HTTPClientError.responseTooLarge` if it has more than `limit` bytes.
     package func collect(limit: Int) async throws(HTTPClientError) -> [UInt8] {
         var collected: [UInt8] = []
+        collected.reserveCapacity(min(Int(clamping: self.body.decoder.remaining ?? 0), limit))
         while true {
             let bytes = try await self.read(upTo: min(65_536, limit - collected.count + 1))
             if bytes.isEmpty { return collected }

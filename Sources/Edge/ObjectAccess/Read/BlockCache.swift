@@ -161,11 +161,11 @@ package final class BlockCache: Sendable {
         }
     }
 
-    /// Returns what waiters receive after a failed fetch. A cancellation says nothing about the
-    /// block, so another reader retries. Any other error goes to all waiters at once: if each
-    /// retried in turn, the last would wait through all the others' timeouts.
+    /// Returns what waiters receive after a failed fetch. A cancellation or a revoked lease says
+    /// nothing about the block, so another reader retries. Any other error goes to all waiters at
+    /// once: if each retried in turn, the last would wait through all the others' timeouts.
     private static func outcome(of error: AccessError) -> Outcome? {
-        Task.isCancelled ? nil : .failure(error)
+        Task.isCancelled || error == .forbidden ? nil : .failure(error)
     }
 
     private func find(_ key: BlockKey) -> Found {

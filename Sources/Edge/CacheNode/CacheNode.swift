@@ -1,0 +1,90 @@
+// CacheNode is the cache role: an untrusted HTTP cache near the users, which is itself only an HTTP
+// client of the edges. See Design/cdn.md.
+//
+// Start with `CacheResponder`, which every request passes through. `LeaseClient` gets leases from
+// an edge through `OriginClient`, `LeaseFollower` keeps them in a `LeaseCache` and follows their
+// drops, and `LeaseTransfer` fetches the blocks of one response.
+
+import Cryptography
+import EdgeNode
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+import Telemetry
+
+/// The cache role: serves clients on an HTTP and an optional HTTPS listener.
+///
+/// It responds with 503 until an edge has answered.
+package final class CacheNode: Sendable {
+    private let plain: HTTPServer
+    private let secure: HTTPServer?
+    private let follower: LeaseFollower
+    private let responder: CacheResponder
+    private let environment: any Environment
+    private let logger: Logger
+
+    /// Creates a node that isn't listening yet.
+    ///
+    /// - Parameter https: The TLS configuration for clients, or `nil` to serve plain HTTP only.
+    package init(
+        _ settings: HTTPServerSettings, environment: any Environment, origin: OriginClient,
+        blocks: BlockReader, https: (any ChannelSecurity)?, registry: MetricsRegistry,
+        logger: Logger
+    ) {
+        let follower = LeaseFollower(
+            origin, loop: environment.loops[0], registry: registry, logger: logger)
+        let responder = CacheResponder(
+            environment: environment,
+            client: LeaseClient(origin: origin, follower: follower, blocks: blocks),
+            registry: registry, logger: logger)
+        func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
+            HTTPServer(
+                environment, settings: settings, security: security, responder: responder,
+                isLowOnMemory: { blocks.budget.isLowOnMemory })
+        }
+        self.plain = server(nil)
+        self.secure = https.map(server)
+        self.follower = follower
+        self.responder = responder
+        self.environment = environment
+        self.logger = logger
+    }
+
+    private var servers: [HTTPServer] { [self.plain, self.secure].compactMap { $0 } }
+
+    /// Why the node can't serve requests, or `nil` if it can.
+    package var notReadyReason: String? { self.responder.notReadyReason }
+
+    /// Binds the listeners, and starts following the edge's feed.
+    ///
+    /// - Throws: `StreamError` if an address can't be bound.
+    package func start(http: SocketAddress, https: SocketAddress) async throws(StreamError) {
+        let plain = try await self.plain.start(on: http)
+        self.logger.info("cache listening", ["address": plain, "security": "none"])
+        if let secure = try await self.secure?.start(on: https) {
+            self.logger.info("cache listening", ["address": secure, "security": "TLS"])
+        }
+        self.follower.start()
+    }
+
+    /// Forgets all leases, and with them the keys and the content of the smallest files.
+    package func dropLeases() { self.follower.removeAll() }
+
+    /// Makes `/readyz` fail, and ends forwarded long polls. The node still serves the requests that
+    /// arrive, with `Connection: close`.
+    ///
+    /// - Returns: When load balancers will have noticed, which is now if there are none.
+    package func beginDrain() -> Instant {
+        for server in self.servers { server.disableKeepAlive() }
+        return self.responder.drain.raise(at: self.environment.now)
+    }
+
+    /// Stops accepting requests, and waits for those in progress until `deadline`. Then it reports
+    /// the last hits for the audit log.
+    package func drain(by deadline: Instant) async {
+        for server in self.servers { await server.beginDrain(by: deadline) }
+        for server in self.servers { await server.drain(by: deadline) }
+        await self.follower.stop()
+    }
+}

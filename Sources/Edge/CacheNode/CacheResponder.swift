@@ -1,0 +1,282 @@
+import Catalog
+import EdgeNode
+import FilesAPI
+import Formats
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+import SignedURLs
+import Synchronization
+import Telemetry
+
+/// Handles the requests of a cache node's clients: from a lease if there is one, and otherwise by
+/// asking the edge.
+final class CacheResponder: HTTPResponder {
+    /// How a request was handled.
+    private enum Outcome: Int, CaseIterable {
+        /// A cached lease served it.
+        case reused
+        /// The edge issued a lease for it.
+        case leased
+        /// The edge's response was passed on.
+        case relayed
+        /// The node itself responded with an error or a redirect.
+        case refused
+    }
+
+    /// How long a signed URL or a link waits for the edge, which itself gives up after 30 seconds.
+    private static let publicTimeout: Duration = .seconds(35)
+    /// The limit for any other request, including its upload. It ends sooner if its client leaves.
+    private static let forwardingTimeout: Duration = .seconds(86_400)
+    /// A read that waits for this long during a shutdown is taken for a long poll.
+    private static let longPollThreshold: Duration = .seconds(1)
+    /// A response up to this size is sent at once, so there is no transfer to revalidate.
+    private static let maxUnwatchedBytes: UInt64 = 256 << 10
+    /// Warming checks whether its client has left after this many bytes.
+    private static let warmStepBytes = 64 << 20
+
+    let drain = DrainSignal()
+    private let environment: any Environment
+    private let client: LeaseClient
+    private let logger: Logger
+    private let commonHeaders: HeaderBlock
+    private let compression: CompressionBudget
+    /// Indexed by `Outcome`.
+    private let counters: [Counter]
+    /// Stands in for an incarnation in request IDs.
+    private let started: UInt64
+    private let requestCount = Atomic<UInt64>(0)
+
+    init(
+        environment: any Environment, client: LeaseClient, registry: MetricsRegistry, logger: Logger
+    ) {
+        self.environment = environment
+        self.client = client
+        self.logger = logger
+        self.commonHeaders = APIExchange.commonHeaders(of: client.origin.node)
+        self.compression = CompressionBudget(environment)
+        self.started = UInt64(clamping: environment.wallClock.milliseconds)
+        self.counters = Outcome.allCases.map { outcome in
+            registry.counter(
+                "holdfast_cache_node_requests_total", ["outcome": "\(outcome)"],
+                help: "Requests of a cache node's clients, by how they were handled.")
+        }
+    }
+
+    /// Why the node can serve nothing, not even what it has cached, or `nil` if it can.
+    var notReadyReason: String? {
+        if self.drain.isRaised { return "draining" }
+        guard let site = self.client.origin.site, let silence = self.client.follower.silence else {
+            return "starting: no edge has answered yet"
+        }
+        return silence > site.maxStaleness ? "cut off: cannot reach an edge" : nil
+    }
+
+    func respond(to request: HTTPRequest, _ transport: HTTPExchange) async {
+        if HealthEndpoints.handles(request.head) {
+            self.drain.noteBalancer(at: transport.loop.now)
+            let isReadiness = request.head.path.elementsEqual(HealthEndpoints.readinessPath)
+            return await HealthEndpoints.respond(
+                notReady: isReadiness ? self.notReadyReason : nil, transport)
+        }
+        let id = RequestID(
+            incarnation: self.started, count: self.requestCount.add(1, ordering: .relaxed).newValue,
+            node: self.client.origin.node)
+        let exchange = APIExchange(
+            request, transport, id: id, deadline: transport.loop.now + Self.publicTimeout,
+            commonHeaders: self.commonHeaders, bucket: nil, publicURL: nil,
+            compression: self.compression)
+        var outcome = Outcome.refused
+        do throws(Refusal) { outcome = try await self.route(exchange, transport) } catch {
+            await Self.refuse(error, exchange)
+        }
+        if let refusal = exchange.replacement { await Self.refuse(refusal, exchange) }
+        self.counters[outcome.rawValue].add()
+        self.logger.debug(
+            "request",
+            [
+                "request": id, "method": request.head.method, "path": request.head.redactedPath,
+                "outcome": "\(outcome)", "client": request.clientAddress,
+                "cause": exchange.cause ?? "-",
+            ])
+    }
+
+    private func route(
+        _ exchange: APIExchange, _ transport: HTTPExchange
+    ) async throws(Refusal) -> Outcome {
+        let head = exchange.head
+        // The edge would take such a request for this node's own.
+        guard !head.path.starts(with: "/_/".utf8) else { throw Refusal(.noSuchKey) }
+        guard let site = self.client.origin.site else { throw .cutOff("no edge has answered yet") }
+        let isPublic =
+            PublicRequest.matches(head, hostNamesBucket: false, isForCloudFront: false)
+            || CloudFrontAPI.handles(head)
+                && PublicRequest.matches(head, hostNamesBucket: false, isForCloudFront: true)
+        guard isPublic || site.allowsForwarding else {
+            try await self.redirect(exchange)
+            return .refused
+        }
+        var isRequesting = false
+        if isPublic, head.method == .get || head.method == .head,
+            head.headers.text("cache-control").map(CacheControl.demandsValidation) != true
+        {
+            switch await self.find(exchange, site) {
+            case .found(let found):
+                let now = exchange.loop.now
+                let use = LeaseUse(
+                    .reused, age: now - found.requested, staleness: now - found.confirmed)
+                try await self.serve(found.value, as: use, site, exchange, transport)
+                return .reused
+            case .mustRequest: isRequesting = true
+            case .requested, .missing: break
+            }
+        }
+        let requested = exchange.loop.now
+        let answer: LeaseClient.Answer
+        do {
+            defer { if isRequesting { self.client.follower.endRequest(for: ReuseKey(head)) } }
+            answer = try await self.present(exchange, transport, isPublic: isPublic)
+        }
+        switch answer {
+        case .lease(let lease, let source):
+            let age = exchange.loop.now - requested
+            let use = LeaseUse(source, age: age, staleness: age)
+            try await self.serve(lease, as: use, site, exchange, transport)
+            return .leased
+        case .response(let response):
+            await transport.relay(response, self.environment)
+            return .relayed
+        }
+    }
+
+    /// Looks for a lease, and waits for one that a concurrent GET may bring. Anything else that the
+    /// edge answers to that GET is for its own client only.
+    private func find(_ exchange: APIExchange, _ site: CacheSite) async -> LeaseFollower.Lookup {
+        let key = ReuseKey(exchange.head)
+        func lookup(coalesces: Bool) -> LeaseFollower.Lookup {
+            self.client.follower.find(
+                key, client: exchange.clientAddress, at: exchange.loop.now,
+                maxStaleness: site.maxStaleness, coalesces: coalesces)
+        }
+        // A body would let one client make the others wait.
+        let first = lookup(
+            coalesces: exchange.head.method == .get && exchange.head.framing == .none)
+        guard case .requested(let answered) = first else { return first }
+        _ = await answered.receive(on: exchange.loop, by: exchange.deadline)
+        return lookup(coalesces: false)
+    }
+
+    private func present(
+        _ exchange: APIExchange, _ transport: HTTPExchange, isPublic: Bool
+    ) async throws(Refusal) -> LeaseClient.Answer {
+        let (loop, began, isRead) = (exchange.loop, exchange.loop.now, exchange.head.method == .get)
+        let hasClientClosed = transport.hasClientClosed
+        return try await self.client.present(
+            exchange.request, body: transport.relayedBody(of: exchange.head), on: loop,
+            deadline: isPublic ? exchange.deadline : began + Self.forwardingTimeout
+        ) {
+            // Other requests may be waiting for the answer to a public one.
+            guard !isPublic else { return false }
+            return hasClientClosed()
+                || isRead && self.drain.isRaised && loop.now - began > Self.longPollThreshold
+        }
+    }
+
+    // MARK: Leases
+
+    private func serve(
+        _ lease: ContentLease, as use: LeaseUse, _ site: CacheSite, _ exchange: APIExchange,
+        _ transport: HTTPExchange
+    ) async throws(Refusal) {
+        let (head, follower) = (lease.response.head, self.client.follower)
+        let content: ReadableContent
+        var watched: UInt64?
+        defer { if let watched { follower.unwatch(watched) } }
+        switch lease.content {
+        case .inline(let bytes): content = .inline(bytes)
+        case .chunks:
+            let transfer = LeaseTransfer(
+                lease, confirmed: exchange.loop.now - use.staleness, for: exchange.request,
+                client: self.client, loop: exchange.loop)
+            content = .chunks(transfer)
+            if head.size > Self.maxUnwatchedBytes {
+                watched = follower.watch(transfer, exchange.lease)
+                exchange.requireCredential(hasGracePeriod: true) { [bound = site.maxStaleness] in
+                    try await transfer.isAuthorized(maxStaleness: bound, deadline: $0)
+                }
+            }
+        }
+        let reader = ObjectReader(
+            head: head, content: content, blocks: self.client.blocks, loop: exchange.loop)
+        guard exchange.head.headers.first("prefer")?.elementsEqual("warm".utf8) == true,
+            exchange.head.method == .get
+        else { return try await lease.response.serve(reader, to: exchange, as: use) }
+        reader.mayStore = lease.response.mayStore
+        try await Self.warm(reader, exchange, hasClientClosed: transport.hasClientClosed)
+    }
+
+    /// Puts the requested bytes on the disk tier, and responds with 204 when they are there.
+    private static func warm(
+        _ reader: ObjectReader, _ exchange: APIExchange, hasClientClosed: () -> Bool
+    ) async throws(Refusal) {
+        var range = 0..<reader.head.size
+        switch try ReadPlan(.get, exchange.head.headers, reader.head) {
+        case .partial(let part): range = part
+        case .unsatisfiable: throw Refusal(.unsatisfiableRange)
+        case .preconditionFailed: throw Refusal(.preconditionFailed)
+        case .whole, .several, .notModified: break
+        }
+        for start in stride(from: range.lowerBound, to: range.upperBound, by: Self.warmStepBytes) {
+            reader.restrict(to: start..<min(start + UInt64(Self.warmStepBytes), range.upperBound))
+            let isStored: Bool
+            do throws(AccessError) { isStored = try await reader.warm() } catch {
+                throw Refusal(of: error)
+            }
+            guard isStored else {
+                throw Refusal(
+                    .diskFull,
+                    "This file can't be cached: it forbids that, or the cache's disk is too small "
+                        + "or failing")
+            }
+            if hasClientClosed() { throw Refusal(.unavailable, cause: "the client has left") }
+        }
+        var headers = exchange.makeHeaders()
+        headers.addChecked("Preference-Applied", "warm")
+        headers.addChecked("Cache-Control", "no-store")
+        await exchange.respond(.noContent, headers)
+    }
+
+    // MARK: Errors
+
+    /// Sends a request that may not pass through this node to the cluster.
+    ///
+    /// - Throws: 403 if it has credentials, which clients don't carry to another host.
+    private func redirect(_ exchange: APIExchange) async throws(Refusal) {
+        let url = self.client.origin.clusterURL ?? ""
+        guard !exchange.head.headers.contains("authorization"),
+            let target = exchange.head.originForm, target.hasBytePrefix("/")
+        else {
+            throw Refusal(
+                .forbidden,
+                "This cache node serves only signed URLs and links. Send other requests to \(url)")
+        }
+        var headers = exchange.makeHeaders()
+        headers.addChecked("Location", url + target)
+        await exchange.respond(Status(307), headers)
+    }
+
+    /// Responds in the files API's format for its paths, and in S3's for all others.
+    private static func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
+        guard FilesAPI.handles(exchange.head) else {
+            return await exchange.refuse(refusal, contentType: "application/xml") {
+                LinkErrorDocument.write(refusal, resource: exchange.head.path, id: exchange.id)
+            }
+        }
+        await exchange.refuse(refusal, contentType: "application/problem+json") {
+            refusal.problem(exchange.id).line
+        }
+    }
+}

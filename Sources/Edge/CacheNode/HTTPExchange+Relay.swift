@@ -1,0 +1,46 @@
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+
+/// Streams the bodies of a request that a cache node passes on, one piece at a time.
+extension HTTPExchange {
+    private static let pieceBytes = 128 << 10
+
+    /// Returns the request's body for the edge.
+    func relayedBody(of head: RequestHead) -> RequestBody {
+        // A client may have signed `Content-Length: 0` or `Expect`.
+        guard head.framing != .none else {
+            return head.headers.contains("content-length") ? .bytes([]) : .none
+        }
+        // The first read sends 100 Continue, so the client gets it only after the edge has sent it.
+        return .stream(length: head.contentLength) {
+            let piece = try await self.readBody(upTo: Self.pieceBytes)
+            return piece.isEmpty ? nil : piece[...]
+        }
+    }
+
+    /// Sends the edge's response to the client. If either side fails, the other is cut off too.
+    func relay(_ response: HTTPClientResponse, _ environment: any Environment) async {
+        let head = response.head
+        var headers = HeaderBlock(relaying: head.headers) { !$0.elementsEqual("date".utf8) }
+        defer { response.close() }
+        do {
+            if let upstream = response.switchToWebSocket(environment) {
+                defer { upstream.close() }
+                headers.addChecked("Upgrade", "websocket")
+                return try await self.switchToWebSocket(headers).splice(with: upstream)
+            }
+            headers.addChecked("Cache-Status", CacheStatus.bypass.description)
+            try self.start(
+                OutgoingResponse(head.status, headers: headers), length: head.contentLength)
+            while case let piece = try await response.read(upTo: Self.pieceBytes), !piece.isEmpty {
+                try await self.write(piece)
+            }
+            try self.finish()
+        } catch {
+            self.abort()
+        }
+    }
+}

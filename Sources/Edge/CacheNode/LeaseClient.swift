@@ -1,0 +1,138 @@
+import Catalog
+import Cryptography
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Presents clients' requests to the edge, and takes in the leases that it answers with.
+final class LeaseClient: Sendable {
+    /// The edge's answer to a request.
+    enum Answer {
+        case lease(ContentLease, LeaseUse.Source)
+        /// Anything but a download, which the client gets as it is.
+        case response(HTTPClientResponse)
+    }
+
+    /// The headers that only a cache node may send.
+    private static let ownHeaders = [CacheHeader.client, CacheHeader.scheme, CacheHeader.have].map {
+        Array($0.lowercased().utf8)[...]
+    }
+
+    let origin: OriginClient
+    let follower: LeaseFollower
+    let blocks: BlockReader
+
+    init(origin: OriginClient, follower: LeaseFollower, blocks: BlockReader) {
+        self.origin = origin
+        self.follower = follower
+        self.blocks = blocks
+    }
+
+    /// Sends a client's request to the edge. If the answer is a lease, it is cached with the bytes
+    /// that came with it, as far as its terms allow.
+    ///
+    /// - Parameter isAbandoned: Polled during the wait, which also ends if the node is cut off.
+    /// - Throws: 503 if no answer arrives, or 400 if the request can't be passed on.
+    func present(
+        _ received: HTTPRequest, body: RequestBody = .none, on loop: any EventLoop,
+        deadline: Instant, isAbandoned: @escaping () -> Bool = { false }
+    ) async throws(Refusal) -> Answer {
+        guard !self.follower.isCutOff else { throw .cutOff("no edge is reachable") }
+        let head = received.head
+        let label = head.method == .get ? Self.label(of: head) : nil
+        let request = try self.outgoing(received, label: label)
+        let requested = loop.now
+        let response: HTTPClientResponse
+        do throws(HTTPClientError) {
+            response = try await self.origin.send(
+                request, body: body, expectsContinue: head.expectsContinue, deadline: deadline,
+                isAbandoned: { isAbandoned() || self.follower.isCutOff }, on: loop)
+        } catch {
+            throw error == .bodySourceFailed ? Refusal(.incompleteBody) : .cutOff("\(error)")
+        }
+        guard let label, response.head.headers.first(named: CacheHeader.lease) != nil else {
+            return .response(response)
+        }
+        var lease: ContentLease
+        do throws(CallError) { lease = try await response.message() } catch {
+            throw .cutOff("\(error)")
+        }
+        let source: LeaseUse.Source
+        do throws(AccessError) { source = try self.storeContent(of: &lease, label: label) } catch {
+            throw Refusal(of: error)
+        }
+        self.follower.insert(lease, for: ReuseKey(head), requested: requested)
+        return .lease(lease, source)
+    }
+
+    /// Returns the request for the edge. It has all that the client may have signed.
+    private func outgoing(_ received: HTTPRequest, label: UInt64?) throws(Refusal)
+        -> OutgoingRequest
+    {
+        let head = received.head
+        // The header would be dropped, and the edge would answer for another `ReuseKey`.
+        if head.headers.text("connection")?.lowercased().contains("accept") == true {
+            throw Refusal(.invalidRequest, "The Connection header must not name Accept")
+        }
+        var headers = HeaderBlock(relaying: head.headers) { !Self.ownHeaders.contains($0) }
+        headers.addChecked(CacheHeader.client, received.clientAddress)
+        headers.addChecked(CacheHeader.scheme, received.isSecure ? "https" : "http")
+        if let chunk = label.flatMap(self.blocks.cachedChunk(labelled:)) {
+            headers.addChecked(CacheHeader.have, "\(chunk)")
+        }
+        let isUpgrade = head.headers.text("upgrade")?.lowercased() == "websocket"
+        if isUpgrade { headers.addChecked("Upgrade", "websocket") }
+        guard let target = head.originForm, let host = head.host else {
+            throw Refusal(.invalidRequest, "The request needs a Host header and a UTF-8 target")
+        }
+        do throws(HeaderError) {
+            var request = try OutgoingRequest(
+                head.method, target: target, host: String(decoding: host, as: UTF8.self),
+                headers: headers)
+            request.isUpgrade = isUpgrade
+            return request
+        } catch { throw Refusal(.invalidRequest, cause: "\(error)") }
+    }
+
+    /// Returns the name under which a small file's chunk is remembered. It ignores the query, so
+    /// that all users' URLs of a file have the same. The edge decides whether the chunk is right.
+    private static func label(of head: RequestHead) -> UInt64 {
+        SHA256.hash(Array(head.path)).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+    }
+
+    /// Moves the frames that came with a lease to the block cache, if that may keep them.
+    private func storeContent(
+        of lease: inout ContentLease, label: UInt64
+    ) throws(AccessError) -> LeaseUse.Source {
+        guard case .chunks(let run, let frames) = lease.content else { return .issuedWithContent }
+        guard let request = run.wholeRequest else { return .issued }
+        if lease.response.mayStore { self.blocks.label(label, request.chunk.name) }
+        guard let frames else { return .issued }
+        if lease.response.mayStore {
+            try self.blocks.insert(frames, for: request)
+            lease.content = .chunks(run, frames: nil)
+        } else {
+            lease.content = .inline(try request.verify(frames).plain)
+        }
+        return .issuedWithContent
+    }
+}
+
+extension RequestHead {
+    /// The path and query as sent, or `nil` if they aren't UTF-8.
+    var originForm: String? {
+        String(
+            validating: self.path + (self.query.map { [UInt8(ascii: "?")] + $0 } ?? []),
+            as: UTF8.self)
+    }
+}
+
+extension Refusal {
+    /// Returns the 503 of a cache node that needs an edge and has none.
+    static func cutOff(_ cause: String) -> Refusal {
+        Refusal(.unavailable, "This cache node can't reach the cluster; try again", cause: cause)
+    }
+}

@@ -1,0 +1,162 @@
+import Catalog
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+import Synchronization
+import Wire
+
+/// One response that a cache node serves from a lease. It fetches the blocks that aren't cached,
+/// and knows whether the response may continue.
+///
+/// If the edge has lost the lease, or stopped confirming it, the transfer presents its request
+/// again and continues with the new one.
+final class LeaseTransfer: ChunkSource {
+    private struct State {
+        var lease: ContentLease
+        /// When access was last known to be granted, or `nil` if the edge has lost the lease.
+        var confirmed: Instant?
+        var isRenewing = false
+    }
+
+    private static let retryPause: Duration = .milliseconds(100)
+
+    private let request: HTTPRequest
+    private let client: LeaseClient
+    private let loop: any EventLoop
+    private let state: Mutex<State>
+
+    init(
+        _ lease: ContentLease, confirmed: Instant, for request: HTTPRequest, client: LeaseClient,
+        loop: any EventLoop
+    ) {
+        self.request = request
+        self.client = client
+        self.loop = loop
+        self.state = Mutex(State(lease: lease, confirmed: confirmed))
+    }
+
+    var lease: ContentLease { self.state.withLock { $0.lease } }
+
+    // MARK: Authorization
+
+    func leaseWasConfirmed(_ id: LeaseID, at time: Instant) {
+        self.state.withLock { state in
+            if state.lease.id == id { state.confirmed = max(state.confirmed ?? time, time) }
+        }
+    }
+
+    func leaseWasLost(_ id: LeaseID) {
+        self.client.follower.remove(id)
+        self.state.withLock { if $0.lease.id == id { $0.confirmed = nil } }
+    }
+
+    /// Returns whether the response may continue. It waits for an edge if the lease is stale.
+    ///
+    /// - Throws: `.unavailable` if no edge has answered by the deadline.
+    func isAuthorized(maxStaleness: Duration, deadline: Instant) async throws(AccessError) -> Bool {
+        do throws(AccessError) {
+            _ = try await self.validLease(maxStaleness: maxStaleness, deadline: deadline)
+            return true
+        } catch .forbidden { return false }
+    }
+
+    /// Returns the lease, after renewing it if it is lost or stale. Concurrent calls share that.
+    private func validLease(
+        maxStaleness: Duration?, deadline: Instant
+    ) async throws(AccessError) -> ContentLease {
+        while true {
+            let now = self.loop.now
+            let (lease, mustRenew) = self.state.withLock { state -> (ContentLease?, Bool) in
+                if let confirmed = state.confirmed,
+                    maxStaleness.map({ now - confirmed < $0 }) ?? true
+                {
+                    return (state.lease, false)
+                }
+                defer { state.isRenewing = true }
+                return (nil, !state.isRenewing)
+            }
+            if let lease { return lease }
+            if mustRenew, let renewed = try await self.renew(deadline: deadline) { return renewed }
+            try await self.pause(after: "the lease could not be renewed", deadline: deadline)
+        }
+    }
+
+    /// Presents the request again. Returns `nil` if the edge has no answer yet.
+    ///
+    /// - Throws: `.forbidden` if the request is refused, or now leads to other content.
+    private func renew(deadline: Instant) async throws(AccessError) -> ContentLease? {
+        defer { self.state.withLock { $0.isRenewing = false } }
+        let requested = self.loop.now
+        let answer: LeaseClient.Answer
+        do throws(Refusal) {
+            answer = try await self.client.present(self.request, on: self.loop, deadline: deadline)
+        } catch { return nil }
+        switch answer {
+        case .response(let response):
+            guard response.head.status.isTransient else { throw .forbidden }
+            return nil
+        case .lease(let lease, _):
+            let (old, new) = (self.lease.response.head, lease.response.head)
+            guard old.manifest == new.manifest, old.etag == new.etag else { throw .forbidden }
+            self.state.withLock { ($0.lease, $0.confirmed) = (lease, requested) }
+            return lease
+        }
+    }
+
+    private func pause(after failure: String, deadline: Instant) async throws(AccessError) {
+        guard self.loop.now + Self.retryPause < deadline else { throw .unavailable(failure) }
+        do { try await self.loop.sleep(for: Self.retryPause) } catch { throw .unavailable(failure) }
+    }
+
+    // MARK: Content
+
+    func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun {
+        if case .chunks(let run, _) = self.lease.content, run.range.contains(position) {
+            return run
+        }
+        return try await self.call(CachePath.chunks, deadline: deadline) {
+            ChunksRequest(at: position, of: $0)
+        }
+    }
+
+    func fetch(
+        _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> VerifiedFrames {
+        let sealed: SealedFrames = try await self.call(CachePath.frames, deadline: deadline) {
+            FramesRequest(request.frames, at: request.position, of: $0)
+        }
+        return try request.verify(sealed)
+    }
+
+    /// Makes a call about the lease, and repeats it across a change of edge.
+    private func call<Message: WireMessage, Answer: WireMessage>(
+        _ path: String, deadline: Instant, _ message: (LeaseID) -> Message
+    ) async throws(AccessError) -> Answer {
+        let follower = self.client.follower
+        while !follower.isCutOff {
+            let id = try await self.validLease(maxStaleness: nil, deadline: deadline).id
+            do throws(CallError) {
+                return try await self.client.origin.call(
+                    path, message(id), on: self.loop, deadline: deadline
+                ) { follower.isCutOff || Task.isCancelled }
+            } catch {
+                if case .status(.gone) = error {
+                    self.leaseWasLost(id)
+                } else if case .status(let status) = error, !status.isTransient {
+                    follower.remove(id)
+                    throw status == .forbidden ? .forbidden : .unreadable("\(path): \(status)")
+                }
+                try await self.pause(after: "\(path): \(error)", deadline: deadline)
+            }
+        }
+        throw .unavailable("no edge is reachable")
+    }
+}
+
+extension Status {
+    /// Whether the same request may succeed a moment later.
+    fileprivate var isTransient: Bool { self.rawValue >= 500 || self == .tooManyRequests }
+}
