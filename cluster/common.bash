@@ -37,6 +37,14 @@ all_nodes() {
     done | sort -n
 }
 
+# Prints the IDs of the nodes that have a role.
+nodes_with() {
+    local node
+    for node in $(all_nodes); do
+        if [[ ",$(setting "$node" roles)," == *",$1,"* ]]; then echo "$node"; fi
+    done
+}
+
 need_node() {
     [[ "$1" =~ ^[0-9]+$ ]] || usage_error "invalid node ID '$1'"
     [ -d "$dir/node-$1/identity" ] || fail "no node $1 in $dir"

@@ -2,7 +2,6 @@ import EdgeNode
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
-import ObjectAccess
 import Primitives
 
 /// What a process shows on its admin port.
@@ -17,7 +16,8 @@ protocol AdminSource: Sendable {
 /// `DELETE /cache`. They listen on loopback unless `node.conf` says otherwise.
 struct AdminAPI: HTTPResponder {
     let source: any AdminSource
-    let blocks: BlockReader
+    /// Empties the caches, and returns whether that finished in time.
+    let purge: @Sendable () async -> Bool
     /// The IP address of the listener.
     let host: String
 
@@ -55,7 +55,7 @@ struct AdminAPI: HTTPResponder {
         guard client.isLoopback || client.host == self.host,
             !request.head.headers.contains("origin")
         else { return .forbidden }
-        return await self.blocks.purge() ? .noContent : .unavailable
+        return await self.purge() ? .noContent : .unavailable
     }
 
     private static func send(

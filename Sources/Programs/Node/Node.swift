@@ -91,7 +91,7 @@ package final class Node: Sendable {
         let status = MemberStatus(
             identity: startup.identity, registry: startup.registry, cluster: cluster, peers: peers,
             meta: meta, store: store, health: edge?.health ?? HealthEndpoints(cluster))
-        self.admin = try await startup.startAdmin(status, blocks: access.blocks)
+        self.admin = try await startup.startAdmin(status) { await access.blocks.purge() }
         self.janitor = store.map { startup.makeJanitor($0, cluster) }
         (self.identity, self.registry) = (startup.identity, startup.registry)
         (self.loop, self.logger) = (startup.loop, startup.logger)

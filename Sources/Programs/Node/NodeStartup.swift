@@ -166,10 +166,10 @@ struct NodeStartup: Sendable {
     }
 
     func startAdmin(
-        _ source: any AdminSource, blocks: BlockReader
+        _ source: any AdminSource, purge: @escaping @Sendable () async -> Bool
     ) async throws(NodeError) -> HTTPServer {
         let responder = AdminAPI(
-            source: source, blocks: blocks, host: self.configuration.admin.host)
+            source: source, purge: purge, host: self.configuration.admin.host)
         let admin = HTTPServer(self.environment, responder: responder)
         do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
             throw .cannotListen(self.configuration.admin, "\(error)")

@@ -10,7 +10,7 @@ import Telemetry
 /// `holdfast node`: runs one node of a cluster.
 struct NodeCommand {
     static let subcommand = Subcommand(
-        name: "node", summary: "run a node; add, drain, remove and list nodes",
+        name: "node", summary: "run a node; add and remove nodes; manage their caches",
         help: """
             Usage: holdfast node --identity DIR --data DIR [OPTIONS]
                    holdfast node list|add|drain|undrain|remove …
@@ -51,6 +51,9 @@ struct NodeCommand {
             return 0
         })
 
+    /// Shuts the running node down by a deadline.
+    private typealias Stop = @Sendable (Instant) async -> Void
+
     private static let drainTimeout: Duration = .seconds(10)
     /// The additional time allowed for closing the stores after draining.
     private static let closeTimeout: Duration = .seconds(5)
@@ -87,22 +90,22 @@ struct NodeCommand {
             signals = try await environment.catchSignals([.terminate, .interrupt])
         } catch { throw .failed("cannot install signal handlers: \(error)") }
         defer { signals.close() }
-        let running = Mutex<Node?>(nil)
+        let running = Mutex<Stop?>(nil)
         let end = environment.loops[0].spawn {
             _ = await signals.next()
             // Exiting is safe: the node hasn't acknowledged anything, and its files are crash-safe.
-            guard let node = running.withLock({ $0 }) else {
+            guard let stop = running.withLock({ $0 }) else {
                 environment.terminate(status: 1, reason: "stopped by a signal while starting")
             }
             Self.limitDrain(signals, environment)
-            await node.stop(by: environment.now + Self.drainTimeout)
+            await stop(environment.now + Self.drainTimeout)
         }
-        let node = try await self.start(in: environment)
-        running.withLock { $0 = node }
+        let stop = try await self.start(in: environment)
+        running.withLock { $0 = stop }
         await end.finished()
     }
 
-    private func start(in environment: RealEnvironment) async throws(CommandError) -> Node {
+    private func start(in environment: RealEnvironment) async throws(CommandError) -> Stop {
         let files = environment.files
         let directory = self.options.identityDirectory
         do throws(NodeError) {
@@ -114,9 +117,15 @@ struct NodeCommand {
             do throws(CertificateError) { security = try NodeSecurity(identity) } catch {
                 throw NodeError.identity(path: directory, reason: "\(error)")
             }
-            return try await Node.start(
-                identity, self.options, security: security, in: environment,
-                stores: RocksStoreFactory())
+            let stores = RocksStoreFactory()
+            if identity.configuration.roles.contains(.cache) {
+                let process = try await CacheNodeProcess(
+                    identity, self.options, security: security, in: environment, stores: stores)
+                return { await process.stop(by: $0) }
+            }
+            let node = try await Node.start(
+                identity, self.options, security: security, in: environment, stores: stores)
+            return { await node.stop(by: $0) }
         } catch { throw .failed("\(error)") }
     }
 

@@ -34,12 +34,43 @@ extension SimulatedCluster {
     package func addNode(
         _ roles: NodeRoles = .all, zone: String, by admin: ClusterOperator
     ) async throws(OperatorError) -> SimulatedNode {
+        let (machine, identity) = try await self.register(roles, zone: zone, site: nil, by: admin)
+        self.add(machine, as: identity)
+        return machine
+    }
+
+    /// Registers a cache node with its own address as `site.url`, and starts it on a new machine.
+    package func addCache(
+        _ site: CacheSite, by admin: ClusterOperator
+    ) async throws(OperatorError) -> SimulatedCache {
+        let (machine, identity) = try await self.register(
+            .cache, zone: "branch", site: site, by: admin)
+        let cache = SimulatedCache(machine, as: identity, in: self)
+        cache.start()
+        return cache
+    }
+
+    /// Changes a cache node's settings, as `holdfast cache set` does.
+    package func changeCacheSite(
+        of node: NodeID, by admin: ClusterOperator,
+        _ change: @escaping @Sendable (inout CacheSite) -> Void
+    ) async throws(OperatorError) {
+        _ = try await self.operate { () async throws(OperatorError) in
+            try await admin.changeCacheSite(of: node, change)
+        }
+    }
+
+    private func register(
+        _ roles: NodeRoles, zone: String, site: CacheSite?, by admin: ClusterOperator
+    ) async throws(OperatorError) -> (SimulatedNode, NodeIdentity) {
         let record = try await self.operate { () async throws(OperatorError) in
             try await admin.allocate { node, _ in
-                NodeRecord(
+                let plan = SimulatedIdentities.plan(node, zone: zone)
+                var site = site
+                site?.url = "http://\(plan.edge)"
+                return NodeRecord(
                     descriptor: NodeDescriptor(id: node, zone: zone),
-                    address: SimulatedIdentities.plan(node, zone: zone).peer.description,
-                    roles: roles)
+                    address: plan.peer.description, roles: roles, cacheSite: site)
             }
         }
         let others = self.identities
@@ -58,8 +89,7 @@ extension SimulatedCluster {
                 try files.makeDirectoryDurably(Self.identityDirectory)
             }
         } catch { throw .refused("cannot prepare the new disk: \(error)") }
-        self.add(machine, as: identity)
-        return machine
+        return (machine, identity)
     }
 
     /// Drains a node, and waits until it is no longer a voter.

@@ -120,8 +120,7 @@ package final class SimulatedCluster: Sendable {
         environment.simulatedLoops[0].spawn { await self.runNode(machine, in: environment) }
     }
 
-    private func runNode(_ machine: SimulatedNode, in environment: SimulatedEnvironment) async {
-        guard let identity = self.member(on: machine)?.identity else { return }
+    var nodeOptions: NodeOptions {
         var options = NodeOptions(
             identityDirectory: Self.identityDirectory, dataDirectory: Self.dataDirectory)
         options.access = self.settings.access
@@ -134,11 +133,22 @@ package final class SimulatedCluster: Sendable {
         options.placement = self.settings.placement
         options.disk = self.settings.disk
         options.janitor = self.settings.janitor
-        let peerIdentity = PeerIdentity.node(
-            identity.configuration.node, cluster: identity.configuration.cluster,
-            roles: self.settings.certifiesRoles ? identity.configuration.roles : [])
-        let security = NodeSecurity(
-            peers: PlaintextChannelSecurity(identity: peerIdentity, requiresNode: true), https: nil)
+        return options
+    }
+
+    func security(of identity: NodeIdentity) -> NodeSecurity {
+        let configuration = identity.configuration
+        let isCertified = self.settings.certifiesRoles || configuration.roles == .cache
+        let peer = PeerIdentity.node(
+            configuration.node, cluster: configuration.cluster,
+            roles: isCertified ? configuration.roles : [])
+        return NodeSecurity(
+            peers: PlaintextChannelSecurity(identity: peer, requiresNode: true), https: nil)
+    }
+
+    private func runNode(_ machine: SimulatedNode, in environment: SimulatedEnvironment) async {
+        guard let identity = self.member(on: machine)?.identity else { return }
+        let (options, security) = (self.nodeOptions, self.security(of: identity))
         let started: Result<Node, NodeError>
         do throws(NodeError) {
             started = .success(

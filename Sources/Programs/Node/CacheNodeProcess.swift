@@ -1,0 +1,121 @@
+import CacheNode
+import Catalog
+import ClusterClient
+import EdgeNode
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import OrderedStorage
+import Placement
+import Primitives
+import Telemetry
+
+/// The process of a cache node, which takes the place of `Node` for that role. It has no cluster
+/// client and no peer listener, and its data directory may be deleted at any time.
+package final class CacheNodeProcess: Sendable {
+    package let registry: MetricsRegistry
+    package let origin: OriginClient
+    package let blocks: BlockReader
+    package let node: CacheNode
+    private let admin: HTTPServer
+    private let loop: any EventLoop
+    private let logger: Logger
+
+    /// Starts the listeners, and looks for an edge in the background. The cluster may be down.
+    ///
+    /// - Throws: `NodeError` if the list of edges is unreadable or a port is taken.
+    package init(
+        _ identity: NodeIdentity, _ options: NodeOptions, security: NodeSecurity,
+        in environment: any Environment, stores: any StoreFactory
+    ) async throws(NodeError) {
+        let startup = NodeStartup(
+            identity, options, security: security, in: environment, stores: stores)
+        let (configuration, registry) = (identity.configuration, startup.registry)
+        let logger = startup.logger.component("cache")
+        let origin = try await Self.makeOriginClient(startup, logger: logger)
+        var access = options.access
+        access.diskCache.directory = access.diskCache.directory ?? options.dataDirectory + "/cache"
+        let blocks = BlockReader(
+            access, environment: environment, registry: registry, logger: logger)
+        let node = CacheNode(
+            options.edge.http, environment: environment, origin: origin,
+            blocks: blocks, https: security.https, registry: registry, logger: logger)
+        await startup.watchServerCertificate()
+        do throws(StreamError) {
+            try await node.start(http: configuration.edge, https: configuration.https)
+        } catch { throw .cannotListen(configuration.edge, "\(error)") }
+        let source = CacheNodeStatus(
+            configuration: configuration, registry: registry, origin: origin, blocks: blocks,
+            node: node)
+        origin.start { source.report }
+        self.admin = try await startup.startAdmin(source) {
+            node.dropLeases()
+            return await blocks.purge()
+        }
+        (self.registry, self.origin, self.blocks, self.node) = (registry, origin, blocks, node)
+        (self.loop, self.logger) = (startup.loop, startup.logger)
+    }
+
+    private static func makeOriginClient(
+        _ startup: NodeStartup, logger: Logger
+    ) async throws(NodeError) -> OriginClient {
+        let (configuration, known) = (startup.configuration, startup.security.known)
+        let files = startup.environment.files
+        try await startup.environment.blocking(.disk) { () throws(NodeError) in
+            try known.read(from: startup.options.identityDirectory, files)
+        }
+        let book = startup.makeAddressBook(peers: nil)
+        let delegate = OriginClient.Delegate(
+            edges: {
+                known.addresses(besides: configuration).filter { $0.key != configuration.node }
+            },
+            edgesChanged: { book.update(by: $0) })
+        return OriginClient(
+            node: configuration.node, delegate: delegate, security: startup.security.peers,
+            environment: startup.environment, registry: startup.registry, logger: logger)
+    }
+
+    /// Shuts down gracefully: tells the edges to stop naming this node, and finishes its requests.
+    package func stop(by deadline: Instant) async {
+        let noticed = self.node.beginDrain()
+        await self.origin.reportNow()
+        if noticed > self.loop.now {
+            do { try await self.loop.sleep(for: min(noticed, deadline) - self.loop.now) } catch {}
+        }
+        await self.node.drain(by: deadline)
+        self.origin.stop()
+        await self.admin.drain(by: deadline)
+        self.logger.info("stopped")
+    }
+}
+
+/// What the admin port shows of a cache node.
+private struct CacheNodeStatus: AdminSource {
+    let configuration: NodeConfiguration
+    let registry: MetricsRegistry
+    let origin: OriginClient
+    let blocks: BlockReader
+    let node: CacheNode
+
+    var report: CacheReport {
+        var report = CacheReport(self.blocks)
+        report.isReady = self.node.notReadyReason == nil
+        return report
+    }
+
+    func metrics() -> String { self.registry.exposition }
+
+    func notReadyReason() -> String? { self.node.notReadyReason }
+
+    func status() -> StatusDocument {
+        let (configuration, report) = (self.configuration, self.report)
+        let record = NodeRecord(
+            descriptor: NodeDescriptor(id: configuration.node, zone: configuration.zone),
+            address: configuration.peer.description, roles: configuration.roles,
+            cacheSite: self.origin.site)
+        return StatusDocument(
+            configuration: configuration, isReady: report.isReady, toleratedLosses: nil,
+            groups: [], store: nil,
+            caches: [CacheOverview(record, isUp: report.isReady, report: report)])
+    }
+}
