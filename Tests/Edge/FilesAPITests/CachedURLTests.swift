@@ -87,4 +87,30 @@ import Testing
             expectTrue(try await ben.anonymous.at(1).get(path).text != "secret")
         }
     }
+
+    @Test func `download URLs and the pages of plain links name the client's cache node`() throws {
+        try APIClient.run { _, ben in
+            let id = try await ben.create("ben/photos/a.png")
+            let cache = try await ben.testbed.addCache(networks: ["10.0.0.0/8"])
+            try await ben.eventually {
+                try await Self.signed(["id": .text(id)], ben).string("url").hasPrefix(cache.url)
+            }
+            let signed = try await Self.signed(["id": .text(id)], ben)
+            expectTrue(!signed.string("origin_url").hasPrefix(cache.url))
+            let folder = try await ben.id("ben/photos")
+            let cases: [(terms: JSONValue, namesCache: Bool)] = [
+                ([:], true), (["role": "editor"], false), (["max_downloads": 5], false),
+            ]
+            for (terms, namesCache) in cases {
+                let path = try await ben.link(folder, terms).string("path")
+                for target in [path, "\(path)/a.png"] {
+                    let page = try await ben.anonymous.expect(
+                        200, "GET \(target)", headers: ["Accept": "text/html"])
+                    expectEqual(page.text.contains("\(cache.url)\(path)/a.png?"), namesCache)
+                    let policy = page.requiredHeader("content-security-policy")
+                    expectEqual(policy.contains(cache.url), namesCache)
+                }
+            }
+        }
+    }
 }
