@@ -7,17 +7,20 @@ import Primitives
 import Settings
 import Signing
 
-/// `holdfast cache`: configures cache nodes, and shows and empties the caches of all nodes.
+/// `holdfast cache`: configures and fills cache nodes, and shows and empties any node's cache.
 enum CacheCommand {
     static let subcommand = Subcommand(
         name: "cache", summary: NodeCommand.subcommand.summary,
         help: """
             Usage: holdfast cache status|purge --admin HOST:PORT,…
                    holdfast cache set --dir DIR ID [OPTIONS]
+                   holdfast cache warm PATH [--node URL] [--quiet]
 
               status  show the hit ratio and bytes served by tier of edges and cache nodes
               purge   empty the caches of these nodes. Run it on their machine
               set     change a cache node that holdfast node add --roles cache has created
+              warm    load a file or folder into a cache node's disk tier. It acts as a
+                      user, like holdfast get; see holdfast help connection
 
               --url URL             set: the URL at which clients reach the node
               --networks LIST       set: the clients that should download through it, such
@@ -26,17 +29,21 @@ enum CacheCommand {
                                     from the cluster, which delays revocations (default 5s)
               --forwarding on|off   set: pass all other requests to the cluster. The node
                                     then sees passwords and sessions (default off)
+              --node URL            warm: the cache node. After holdfast login, the
+                                    default is the one for this machine's network
 
             """,
         verbs: Self.options.map(\.verb),
         parser: OptionParser(
-            flags: [], values: Set(Self.options.flatMap(\.names)).sorted(), operands: 1...2,
-            operandName: "status|purge|set"),
+            flags: ["quiet"],
+            values: Set(Self.options.flatMap(\.names)).subtracting(["quiet"]).sorted(),
+            operands: 1...2, operandName: "status|purge|set|warm"),
         run: { options, environment async throws(CommandError) in
             let verb = options.operands[0]
             try Self.check(options, for: verb)
             switch verb {
             case "set": return try await Self.set(options, environment)
+            case "warm": return try await CacheWarmCommand.run(options, environment)
             case "purge": return try await Self.purge(options, environment)
             default: return try await Self.status(options, environment)
             }
@@ -47,6 +54,7 @@ enum CacheCommand {
         ("status", ["admin"]),
         ("purge", ["admin"]),
         ("set", ["dir", "url", "networks", "max-staleness", "forwarding"]),
+        ("warm", ["node", "quiet"] + ClientSettings.optionNames),
     ]
 
     private static func check(_ parsed: ParsedOptions, for verb: String) throws(CommandError) {
