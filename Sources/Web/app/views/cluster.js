@@ -1,4 +1,4 @@
-// The cluster view for administrators: nodes, fault tolerance and repairs.
+// The cluster view for administrators: nodes, fault tolerance, repairs and caches.
 
 import {cluster} from "../api/cluster.js";
 import {Grid} from "../components/grid.js";
@@ -32,6 +32,7 @@ export class ClusterView {
                     {class: node.reachable ? null : "problem"}, stateOf(node))},
                 {key: "role", title: "Roles", cell: node => element("span", {}, node.roles.join(", "))},
                 {key: "disk", title: "Disk", cell: diskCell},
+                {key: "cache", title: "Cache", cell: cacheCell},
                 {key: "place", title: "Address", cell: node => element("span", {}, node.address)},
             ],
             preview: () => icon("node"),
@@ -61,7 +62,11 @@ export class ClusterView {
 
     #show(state) {
         this.#health.replaceChildren(...this.#describe(state));
-        this.#grid.show(state.nodes.map(node => ({...node, id: `${node.id}`, name: `Node ${node.id}`})));
+        const cacheNodes = state.caches.filter(({site}) => site)
+            .map(({id, zone, up, site}) => ({id, zone, roles: ["cache"], reachable: up, address: site.url, site}));
+        this.#grid.show([...state.nodes, ...cacheNodes].map(node => ({
+            ...node, id: `${node.id}`, name: `Node ${node.id}`, cache: state.caches.find(({id}) => id === node.id),
+        })));
     }
 
     #showUnknown() {
@@ -132,12 +137,28 @@ function stateOf({reachable, draining}) {
 }
 
 /** Empty for an unreachable node. */
-function describeDisk({disk, reachable}) {
+function describeDisk({disk, reachable, site, cache}) {
     if (!reachable) return "";
+    if (site) return describeHits(cache);
     return disk ? `${format.size(disk.free)} free` : "no storage";
 }
 
+function describeHits({hit_ratio: ratio}) {
+    return ratio === null ? "no reads yet" : `${Math.round(ratio * 100)}% hits`;
+}
+
+/** The hit ratio and the bytes saved by each tier, since the node started. */
+function cacheCell({cache}) {
+    if (!cache?.up) return "";
+    const saved = `${format.size(cache.memory_bytes)} from memory, ${format.size(cache.disk_bytes)} from disk`;
+    return element("div", {class: "disk", title: `Served ${saved}. Fetched ${format.size(cache.origin_bytes)}`},
+        element("span", {}, describeHits(cache)), cache.hit_ratio !== null && element("small", {}, saved));
+}
+
 function diskCell(node) {
+    if (node.site && node.reachable && Number(node.cache.disk_size) > 0) {
+        return element("small", {}, `${format.size(node.cache.disk_used)} of ${format.size(node.cache.disk_size)} used`);
+    }
     if (!node.disk) return "";
     const {size, free} = node.disk;
     const used = Number(size) - Number(free);
@@ -147,14 +168,16 @@ function diskCell(node) {
 }
 
 /** Nodes are managed only from the command line, which needs the directory from `holdfast init`. */
-function commandsFor({id, draining}) {
+function commandsFor({id, draining, site}) {
     const commands = [
+        site && ["Assign networks", "node", `holdfast cache set --dir DIR ${id} --networks LIST`],
         draining ? ["Cancel drain", "restore", `holdfast node undrain --dir DIR ${id}`]
             : ["Drain node", "move", `holdfast node drain --dir DIR ${id}`],
         ["Remove node", "trash", `holdfast node remove --dir DIR ${id}`],
         ["Add node", "plus", "holdfast node add --dir DIR"],
     ];
-    return commands.map(([text, name, command]) => ({text, icon: name, command, run: () => copy(command)}));
+    return commands.filter(Boolean)
+        .map(([text, name, command]) => ({text, icon: name, command, run: () => copy(command)}));
 }
 
 async function copy(command) {
