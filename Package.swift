@@ -320,8 +320,8 @@ let all: [Target] = [
         "Tests/Edge/FilesAPITests",
         """
         Catalog CatalogNames ClusterClient Compression Cryptography Delta DriveAccess FileClient
-        FilesAPI Formats HTTPSyntax IORuntime MetaNode Node ObjectAccess Primitives Signing
-        SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport
+        FilesAPI Formats HTTPSyntax HTTPTransport IORuntime MetaNode Node ObjectAccess Primitives
+        Signing SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport
         """),
     tests(
         "Tests/Edge/GatewayTests",

@@ -14,6 +14,9 @@ info:
     password more than ten minutes ago. Call `POST /v1/me/reauthenticate`, then retry. Sessions with a `scope`, such
     as app passwords and those of sync clients, can't manage the account or the cluster.
 
+    If the client's network has a cache node that is up, responses name its origin in `Holdfast-Cache-Node`. Download
+    through it with `POST /v1/download-urls`, and never send it a session token.
+
     A request that creates a session, access key, grant or link returns 400 if its body has an unknown member.
 
     Responses honor `Accept-Encoding` with `zstd` or `gzip`, except for ranges and content that is compressed already.

@@ -12,12 +12,14 @@ import Gateway
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import ObjectAccess
 import Primitives
 import Signing
 
 /// Serves the files API (`/v1`), the textbook API, and the download URLs of both (`/f/DRIVE:ID`).
 package struct FilesAPI: EdgeAPI {
     package static let pathPrefix = Array("/v1/".utf8)
+    private static let cacheNodeHeader = "Holdfast-Cache-Node"
 
     package static func handles(_ head: RequestHead) -> Bool {
         head.path.starts(with: Self.pathPrefix) || Link.isDriveFile(head.path)
@@ -79,6 +81,12 @@ package struct FilesAPI: EdgeAPI {
                 if UserAuthenticator.isFromCookie(exchange.head) {
                     try self.checkCookieRequest(exchange)
                 }
+            }
+            // Clients learn of their cache node without a request of its own.
+            if signedIn != nil,
+                let origin = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
+            {
+                exchange.extendHeaders { $0.addChecked(Self.cacheNodeHeader, origin) }
             }
             var request = try FilesRequest(
                 exchange, self.drives, self.accounts, self.users, self.urls, signedIn, signedURL,
@@ -143,7 +151,7 @@ package struct FilesAPI: EdgeAPI {
             return CrossOriginRule(
                 origins: [request.origin],
                 methods: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"], requestHeaders: ["*"],
-                exposedHeaders: ["Retry-After"], maxAgeSeconds: 600)
+                exposedHeaders: ["Retry-After", Self.cacheNodeHeader], maxAgeSeconds: 600)
         }
         guard exchange.head.path.starts(with: Self.uploadsPrefix) else { return nil }
         // Chunk URLs are signed, so any origin may use them. The web app does when no edge on its

@@ -41,12 +41,14 @@ package struct WebUI: EdgeAPI {
     /// The default Content Security Policy: same-origin scripts and styles only, and no framing.
     private static let policy = Self.policy(connectingTo: [])
 
-    static func policy(connectingTo others: [String]) -> String {
+    static func policy(connectingTo others: [String], cacheNode: String? = nil) -> String {
         let edges = (["'self'"] + others).joined(separator: " ")
+        let cache = cacheNode.map { " \($0)" } ?? ""
         // An `http:` or `https:` source doesn't match WebSocket URLs.
         let sockets = others.map { " ws" + $0.dropFirst("http".count) }.joined()
-        return "default-src 'none'; script-src 'self'; style-src 'self'; img-src \(edges) blob:; "
-            + "media-src \(edges) blob:; frame-src \(edges) blob:; connect-src \(edges)\(sockets); "
+        return "default-src 'none'; script-src 'self'; style-src 'self'; "
+            + "img-src \(edges)\(cache) blob:; media-src \(edges) blob:; frame-src \(edges) blob:; "
+            + "connect-src \(edges)\(sockets)\(cache); "
             + "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
     }
 
@@ -93,15 +95,17 @@ package struct WebUI: EdgeAPI {
         }
         let content =
             exchange.head.accepts(.gzip) ? file.compressed ?? file.plain : file.plain
-        // The policy of the document lists the other edges, and a 304 would leave a stale one in
-        // effect. So the document gets no ETag.
-        let isDocument = name == "index.html" && !others.isEmpty
-        var headers = Self.headers(exchange, isDocument ? Self.policy(connectingTo: others) : nil)
+        // The policy of the document lists the other edges and the client's cache node, and a 304
+        // would leave a stale one in effect. So the document gets no ETag.
+        let isDocument = name == "index.html"
+        let cacheNode = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
+        var headers = Self.headers(
+            exchange, isDocument ? Self.policy(connectingTo: others, cacheNode: cacheNode) : nil)
         headers.addChecked(
             "Cache-Control", isCurrent ? "public, max-age=31536000, immutable" : "no-cache")
         if !isDocument { headers.add(etag: content.etag) }
         headers.addChecked("Vary", "Accept-Encoding")
-        if let conditions = Conditions(exchange.head.headers),
+        if !isDocument, let conditions = Conditions(exchange.head.headers),
             case .tags(let known)? = conditions.noneMatch, known.contains(content.etag)
         {
             return await exchange.respond(.notModified, headers)
