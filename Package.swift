@@ -308,6 +308,12 @@ let all: [Target] = [
         Catalog CatalogNames ClusterClient Consensus Cryptography IORuntime MetaNode OrderedStorage
         PeerTransport Placement Primitives SimulatedRuntime Telemetry TestSupport Wire
         """),
+    tests(
+        "Tests/Edge/CacheNodeTests",
+        """
+        CacheNode Catalog Cryptography Formats Gateway HTTPSyntax HTTPTransport IORuntime Node
+        ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation Telemetry Wire
+        """),
     tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess Primitives"),
     tests(
         "Tests/Edge/EdgeNodeTests",

@@ -20,6 +20,8 @@ package struct APIClient: Sendable {
     package let token: String
     /// The index of the node that gets the requests.
     package private(set) var edge = 0
+    /// The cache node that gets the requests instead.
+    private var cache: SimulatedNode?
 
     /// Runs a test on a new cluster with two users: the administrator `ada`, and `ben`.
     ///
@@ -59,6 +61,13 @@ package struct APIClient: Sendable {
         return client
     }
 
+    /// Returns a client that sends this one's requests to a cache node.
+    package func through(_ cache: SimulatedCache) -> APIClient {
+        var client = self
+        client.cache = cache.machine
+        return client
+    }
+
     /// One client for each node.
     package var atEveryEdge: [APIClient] { self.testbed.cluster.machines.indices.map(self.at) }
 
@@ -76,7 +85,7 @@ package struct APIClient: Sendable {
     ) async throws -> APIResponse {
         let response = await self.testbed.send(
             Method(method), target, body, headers: headers, token: self.token,
-            at: self.testbed[edge ?? self.edge])
+            at: self.cache ?? self.testbed[edge ?? self.edge])
         return try #require(response, "no response to \(method) \(target)")
     }
 

@@ -37,12 +37,14 @@ package struct OpenRequest: Sendable {
 
     /// Connects to the client's edge, and sends a request head with its session, and then `body`.
     ///
-    /// - Parameter line: The method and the target, as for `APIClient.request`.
+    /// - Parameters:
+    ///   - line: The method and the target, as for `APIClient.request`.
+    ///   - machine: The machine to connect to instead of the client's edge.
     package init(
         _ client: APIClient, _ line: String, headers: [String] = ["Connection: close"],
-        body: [UInt8] = []
+        body: [UInt8] = [], at machine: SimulatedNode? = nil
     ) async throws {
-        let address = SimulatedClient.edge(of: client.testbed[client.edge])
+        let address = SimulatedClient.edge(of: machine ?? client.testbed[client.edge])
         self.testbed = client.testbed
         self.stream = try await Self.onLaptop(client.testbed) { environment, loop in
             try await environment.connect(to: address, on: loop, deadline: loop.now + .seconds(10))

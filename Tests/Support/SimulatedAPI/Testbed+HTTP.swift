@@ -17,6 +17,12 @@ package struct APIResponse: Sendable {
     package let headers: Headers
     package let body: [UInt8]
 
+    package init(_ head: ResponseHead, body: [UInt8]) {
+        self.status = head.status
+        self.headers = head.headers
+        self.body = body
+    }
+
     package var document: JSONValue? { JSONValue(self.body) }
     package var text: String { String(decoding: self.body, as: UTF8.self) }
 }
@@ -69,9 +75,7 @@ extension Testbed {
                 let response = try await client.send(
                     request, to: HTTPEndpoint(SimulatedClient.edge(of: machine)),
                     body: body.isEmpty ? .none : .bytes(body), deadline: loop.now + .seconds(35))
-                return APIResponse(
-                    status: response.head.status, headers: response.head.headers,
-                    body: try await response.collect(limit: 64 << 20))
+                return APIResponse(response.head, body: try await response.collect(limit: 64 << 20))
             } catch { return nil }
         }
         return response ?? nil
