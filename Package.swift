@@ -325,9 +325,10 @@ let all: [Target] = [
     tests(
         "Tests/Edge/FilesAPITests",
         """
-        Catalog CatalogNames ClusterClient Compression Cryptography Delta DriveAccess FileClient
-        FilesAPI Formats HTTPSyntax HTTPTransport IORuntime MetaNode Node ObjectAccess Primitives
-        Signing SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport
+        CacheNode Catalog CatalogNames ClusterClient Compression Cryptography Delta DriveAccess
+        EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport IORuntime MetaNode
+        Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation Telemetry
+        TestSupport Wire
         """),
     tests(
         "Tests/Edge/GatewayTests",

@@ -1,4 +1,5 @@
 import SimulatedAPI
+import SimulatedRuntime
 
 /// A request that is started and left in progress, so that a test can revoke its access meanwhile.
 struct RevocationProbe: Sendable {
@@ -38,8 +39,16 @@ struct RevocationProbe: Sendable {
     let headers: [String]
     let shape: Shape
 
+    /// Whether this is a download of one file, with all credentials in the URL.
+    var isCacheable: Bool {
+        [.signedURL, .shareLink, .bucketLink, .cloudFrontURL].contains(self.credential)
+            && self.line.hasPrefix("GET") && !self.line.hasSuffix("?archive")
+    }
+
     /// Sends the request, up to the point at which it is in progress.
-    func begin(_ client: APIClient) async throws -> OpenRequest {
+    ///
+    /// - Parameter machine: The edge or cache node, or `nil` for the second edge.
+    func begin(_ client: APIClient, at machine: SimulatedNode? = nil) async throws -> OpenRequest {
         var headers = self.headers
         var body: [UInt8] = []
         switch self.shape {
@@ -50,7 +59,7 @@ struct RevocationProbe: Sendable {
         case .wait(let texts): body = texts.flatMap(OpenRequest.textFrame)
         }
         return try await OpenRequest(
-            client.anonymous.at(1), self.line, headers: headers, body: body)
+            client.anonymous.at(1), self.line, headers: headers, body: body, at: machine)
     }
 
     /// Continues the request to its end.

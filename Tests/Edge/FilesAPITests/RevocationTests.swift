@@ -37,6 +37,55 @@ import Testing
     private static let newPassword = "battery staple"
 
     @Test func `each revocation stops the credentials that it covers at every API`() throws {
+        try Self.run { testbed, ada in
+            for (number, revocation) in Revocation.allCases.enumerated() {
+                try await Self.check(revocation, of: APIClient(testbed, "ben\(number)"), by: ada)
+            }
+        }
+    }
+
+    @Test func `each revocation reaches the leases of edges and cache nodes`() throws {
+        try Self.run { testbed, ada in
+            let cache = try await testbed.addCache()
+            for (number, revocation) in Revocation.allCases.enumerated() {
+                let user = try await APIClient(testbed, "ben\(number)")
+                let account = try await Self.account(of: user, for: revocation, by: ada)
+                // Until then the edge would repeat the checks of new leases by itself.
+                try await ada.wait(.seconds(6))
+                let probes = account.probes.filter(\.isCacheable)
+                let machines = [cache.machine, try #require(cache.edge)]
+                var transfers: [(RevocationProbe, OpenRequest)] = []
+                for machine in machines {
+                    for probe in probes {
+                        let first = try await probe.begin(user, at: machine)
+                        #expect(try await probe.finish(first) == .served)
+                        let second = try await probe.begin(user, at: machine).read()
+                        #expect(
+                            second.text.contains("; hit"), "\(probe.credential): \(second.text)")
+                        transfers.append((probe, try await probe.begin(user, at: machine)))
+                    }
+                }
+                try await Self.carryOut(revocation, account, by: ada)
+                try await ada.wait(.seconds(1))
+                for machine in machines {
+                    for probe in probes {
+                        transfers.append((probe, try await probe.begin(user, at: machine)))
+                    }
+                }
+                for (place, (probe, request)) in transfers.enumerated() {
+                    #expect(
+                        try await probe.finish(request)
+                            == (revocation.stops(probe) ? .stopped : .served),
+                        "\(revocation), \(probe.credential), request \(place)")
+                    try await request.close()
+                }
+            }
+        }
+    }
+
+    private static func run(
+        _ test: @escaping @Sendable (Testbed, _ ada: APIClient) async throws -> Void
+    ) throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
         // Access keys have random slots.
@@ -45,15 +94,14 @@ import Testing
             testbed.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
             let ada = try await APIClient(testbed, "ada")
             try await ada.call("POST", "/v1/teams", ["name": "crew"])
-            for (number, revocation) in Revocation.allCases.enumerated() {
-                try await Self.check(revocation, of: APIClient(testbed, "ben\(number)"), by: ada)
-            }
+            try await test(testbed, ada)
         }
     }
 
-    private static func check(
-        _ revocation: Revocation, of user: APIClient, by ada: APIClient
-    ) async throws {
+    /// Gives a user the permission that a revocation may take away, and every credential.
+    private static func account(
+        of user: APIClient, for revocation: Revocation, by ada: APIClient
+    ) async throws -> RevocationAccount {
         let isTeam = revocation == .leaveTeam
         if isTeam {
             try await ada.call("PUT", "/v1/teams/crew/members/\(user.name)", ["role": "manager"])
@@ -62,7 +110,13 @@ import Testing
                 "POST", "/v1/files/ada:\(ItemNumber.root)/grants",
                 ["username": .text(user.name), "role": "manager"])
         }
-        let account = try await RevocationAccount(user, drive: isTeam ? "crew" : "ada")
+        return try await RevocationAccount(user, drive: isTeam ? "crew" : "ada")
+    }
+
+    private static func check(
+        _ revocation: Revocation, of user: APIClient, by ada: APIClient
+    ) async throws {
+        let account = try await Self.account(of: user, for: revocation, by: ada)
         // Bucket links into a drive are rejected, because they could not be revoked.
         let link = try await account.sendSigned(
             "POST", "/f/\(user.name)/a?expires-in=9&methods=PUT")
