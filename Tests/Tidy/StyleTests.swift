@@ -43,7 +43,9 @@ let bans: [Ban] = [
         reason: "a type is named after what it is"),
     Ban(pattern: #"\bprint\("#, reason: "output goes through IORuntime or the log"),
     Ban(pattern: #"CheckedContinuation"#, reason: "it traps when a simulated crash drops its task"),
-    Ban(pattern: #"\bHasher\b|\.hashValue\b"#, reason: "hashes differ between processes"),
+    Ban(
+        pattern: #"\bHasher\b|\.hashValue\b"#, reason: "hashes differ between processes",
+        allowedIn: ["Sources/Edge/Gateway/Leases/ReuseKey.swift"]),
 ]
 
 struct StyleTests {

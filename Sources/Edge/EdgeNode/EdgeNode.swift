@@ -103,7 +103,7 @@ package final class EdgeNode: Sendable {
                 access: access, authenticator: authenticator, users: users,
                 region: settings.region),
             crossOrigin: CrossOriginGate(buckets: access.buckets),
-            limits: self.limits, leases: LeaseTable(access, registry: registry),
+            limits: self.limits, leases: LeaseTable(access, links: links, registry: registry),
             metrics: EdgeMetrics(registry), logger: self.logger,
             requestTimeout: settings.requestTimeout)
         let isLowOnMemory = { @Sendable in access.blocks.budget.isLowOnMemory }

@@ -18,6 +18,8 @@ extension LeaseTable {
     /// How long a lease that is not reusable stays valid without a transfer.
     private static let idleTimeout: Duration = .seconds(60)
     private static let maxRequestBytes: UInt64 = 1 << 20
+    /// The size of a block, within which a request's frames must lie.
+    private static let maxFramesBytes = 1 << 20
     /// How often a waiting poll makes sure that the groups' confirmations are renewed.
     private static let pollTick: Duration = .milliseconds(250)
     /// After this long without a cache node, the edge may have stopped following some groups.
@@ -26,11 +28,18 @@ extension LeaseTable {
     /// Serves a cache node's request below `/_/`.
     package func respond(to exchange: APIExchange, of node: NodeID) async {
         let body: [UInt8]
+        var ticket: ByteBudget.Ticket?
+        defer { ticket.map(self.frameBudget.release) }
         do throws(Refusal) {
             guard exchange.head.method == .post else { throw .methodNotAllowed(but: "POST") }
             switch String(decoding: exchange.head.path, as: UTF8.self) {
             case CachePath.frames:
-                body = try await self.frames(Self.read(exchange), node, exchange).encoded
+                let request: FramesRequest = try await Self.read(exchange)
+                ticket = await self.frameBudget.take(
+                    min(request.frames.count * FrameCodec.frameBytes, Self.maxFramesBytes),
+                    on: exchange.loop, by: exchange.deadline)
+                guard ticket != nil else { throw Refusal(.unavailable, cause: "out of memory") }
+                body = try await self.frames(request, node, exchange).encoded
             case CachePath.chunks:
                 let request: ChunksRequest = try await Self.read(exchange)
                 let (_, run) = try await self.run(at: request.position, request.lease, node)
@@ -45,6 +54,7 @@ extension LeaseTable {
             }
         }
         await exchange.respond(.ok, HeaderBlock(), body: body)
+        ticket.take().map(self.frameBudget.release)
         await exchange.moved(body.count)
     }
 

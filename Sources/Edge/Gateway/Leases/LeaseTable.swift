@@ -36,11 +36,15 @@ package final class LeaseTable: Sendable {
     let access: ObjectAccess
     let streams: GroupStreams
     let state: Mutex<State>
+    /// The memory for frames on their way to cache nodes, which may read them slowly.
+    let frameBudget = ByteBudget(limitBytes: 64 << 20)
+    private let links: LinkAuthenticator
     private let count = Atomic<UInt64>(0)
     private let issued: Counter
     private let hits: Counter
 
-    package init(_ access: ObjectAccess, registry: MetricsRegistry) {
+    package init(_ access: ObjectAccess, links: LinkAuthenticator, registry: MetricsRegistry) {
+        self.links = links
         self.access = access
         self.streams = GroupStreams(access)
         let epoch = Self.randomNumber(access.environment) | 1
@@ -225,7 +229,12 @@ package final class LeaseTable: Sendable {
             for _ in 0..<2 {
                 try await loop.sleep(for: AccessLease.period)
                 guard self.state.withLock({ $0.index.isWatched(lease) }) else { return }
-                try await lease.access.recheck(by: loop.now + Self.maxStaleness)
+                let deadline = loop.now + Self.maxStaleness
+                // A check may otherwise fall back on stale keys.
+                if lease.terms?.groups.contains(.system) == true {
+                    try await self.links.revalidateKeys(deadline: deadline)
+                }
+                try await lease.access.recheck(by: deadline)
             }
             // The lookups have also corrected the group table, if a slot had moved.
             if await isCurrent(), let terms = lease.terms,
