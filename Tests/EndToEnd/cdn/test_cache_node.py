@@ -144,13 +144,14 @@ def test_get_and_sync_download_through_the_cache_and_fall_back(cluster, user, fi
 def test_the_web_app_downloads_through_the_cache_without_its_cookie(cluster, user, file, content, browser):
     user.send("PUT", f"content/{user.name}/office/photo.png", png(60, 40), status=201)
     cluster.wait_until_assigned(user)
-    visitor, requests = Visitor(browser, f"{user.url}/ui/"), []
+    visitor = Visitor(browser, f"{user.url}/ui/")
     with visitor.context:
-        visitor.page.on("requestfinished", lambda request: requests.append(request))
         visitor.sign_in(user).open("office")
-        assert visitor.download(visitor.menu_item("report.bin", "Download")).path().read_bytes() == content
-        cached = [request for request in requests if request.url.startswith(cluster.cache_url)]
-        assert any("/thumbnail" not in request.url for request in cached), requests
+        download = visitor.download(visitor.menu_item("report.bin", "Download"))
+        # After a fallback, the browser would download from an edge's URL.
+        assert download.url.startswith("blob:") and download.path().read_bytes() == content
+        cached = [request for request in visitor.requests if request.url.startswith(cluster.cache_url)]
+        assert cached
         assert not any({"cookie", "authorization"} & set(request.all_headers()) for request in cached)
     assert visitor.errors == []
 
