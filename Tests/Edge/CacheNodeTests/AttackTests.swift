@@ -123,9 +123,11 @@ import Wire
         }
     }
 
-    @Test(arguments: [5, 60])
+    @Test(arguments: [5, 15])
     func `a node that is cut off serves up to its staleness bound, then 503`(seconds: Int) throws {
-        try Branch.run(maxStaleness: .seconds(seconds)) { branch in
+        var settings = SimulatedClusterSettings()
+        settings.access.cacheBytes = 16 << 20
+        try Branch.run(maxStaleness: .seconds(seconds), settings) { branch in
             let content = bytes(1_500_000)
             let (id, url) = try await branch.publish("a", content)
             try await branch.cache(url, content)
@@ -135,7 +137,7 @@ import Wire
             try await branch.ben.call("DELETE", "/v1/files/\(id)")
             try await branch.ben.wait(.seconds(seconds - 3))
             try await branch.download(url, content)
-            try await branch.visitor.get("/readyz")
+            #expect(try await branch.visitor.request("GET /readyz").status == .ok)
 
             try await branch.ben.wait(.seconds(3))
             let refusal = try await branch.visitor.expect(503, "GET \(url)")
