@@ -79,6 +79,9 @@ extension APIClient {
                 206, "GET \(target)", headers: ["Range": "bytes=1-2"])
             #expect(unchanged.isHit && range.isHit && range.body == Array(content[1...2]))
             try await visitor.expect(412, "GET \(target)", headers: ["If-Match": "\"other\""])
+            let doubled = try await visitor.request(
+                "GET \(target)", headers: ["Authorization": "Bearer other"])
+            #expect(!doubled.isHit)
             let head = try await visitor.expect(200, "HEAD \(target)")
             #expect(head.isHit)
             expectEqual(head.headers.count, hot.headers.count)
@@ -135,8 +138,8 @@ extension APIClient {
             try await ben.wait(.seconds(11))
             let reads = try await ben.get("audit?drive=ben").list("entries")
                 .filter { $0["action"] == "read" }
-            // The page shows no text of a file without an extension.
-            expectEqual(reads.map { $0.value("count") }, [7])
+            // Seven downloads, and the preview on the page.
+            expectEqual(reads.map { $0.value("count") }, [8])
         }
     }
 

@@ -61,7 +61,8 @@ import Testing
                         #expect(try await probe.finish(first) == .served)
                         let second = try await probe.begin(user, at: machine).read()
                         #expect(
-                            second.text.contains("; hit"), "\(probe.credential): \(second.text)")
+                            second.text.contains("; hit"),
+                            "\(probe.credential): \(second.text.prefix(500))")
                         transfers.append((probe, try await probe.begin(user, at: machine)))
                     }
                 }
@@ -90,6 +91,8 @@ import Testing
         settings.nodeCount = 3
         // Access keys have random slots.
         settings.hasAllSlots = true
+        // Stalled downloads take their memory from the block cache.
+        settings.access.cacheBytes = 32 << 20
         try Testbed(settings).run { testbed in
             testbed.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
             let ada = try await APIClient(testbed, "ada")

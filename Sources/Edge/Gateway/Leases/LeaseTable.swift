@@ -114,8 +114,10 @@ package final class LeaseTable: Sendable {
                 return false
             }
         }
-        return exchange.head.headers.text("cache-control").map(CacheControl.demandsValidation)
-            != true
+        // An API may refuse a second credential, and caching must not change that answer.
+        let headers = exchange.head.headers
+        return !headers.contains("authorization")
+            && headers.text("cache-control").map(CacheControl.demandsValidation) != true
     }
 
     // MARK: Issuing
