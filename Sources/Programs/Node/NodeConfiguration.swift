@@ -111,7 +111,8 @@ package struct NodeConfiguration: Equatable, Sendable {
         self.https = try read("https") { SocketAddress($0) }
         self.admin = try read("admin") { SocketAddress($0) }
         self.peers = try read("peers", Self.peers)
-        self.voters = try read("voters") { $0.isEmpty ? [] : Self.list($0, Self.node) }
+        let isCache = self.roles == .cache
+        self.voters = try read("voters") { isCache && $0.isEmpty ? [] : Self.list($0, Self.node) }
         self.groups = try read("groups") { Self.list($0) { UInt32($0).map { GroupID($0) } } }
         try self.check()
     }
@@ -120,7 +121,6 @@ package struct NodeConfiguration: Equatable, Sendable {
     private func check() throws(Failure) {
         guard self.peers[self.node] == self.peer else { throw .contradictory(name: "peers") }
         guard Set(self.voters).count == self.voters.count,
-            !self.voters.isEmpty || self.roles.contains(.cache),
             self.voters.allSatisfy({ self.peers[$0] != nil })
         else { throw .contradictory(name: "voters") }
         // The reverse is allowed: a meta node that joined later isn't an initial voter.

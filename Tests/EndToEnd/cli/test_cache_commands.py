@@ -5,9 +5,12 @@ import re
 import subprocess
 import urllib.request
 
+import pytest
+
 from support.cluster import PROGRAM, ROOT, free_base_port
 
 
+@pytest.mark.long
 def test_an_operator_adds_configures_purges_and_removes_a_cache_node(tmp_path):
     directory, base = tmp_path / "run", free_base_port()
     env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "HOLDFAST_PROGRAM": PROGRAM, "HOLDFAST_DIR": directory}
