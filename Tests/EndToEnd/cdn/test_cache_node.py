@@ -3,6 +3,8 @@
 import concurrent.futures
 import os
 import shutil
+import socket
+import ssl
 import subprocess
 
 import pytest
@@ -177,5 +179,20 @@ def test_only_a_forwarding_node_passes_credentials(cluster, user, file, content)
         s3.create_bucket(Bucket=bucket)
         s3.put_object(Bucket=bucket, Key="a b", Body=content)
         assert s3.get_object(Bucket=bucket, Key="a b")["Body"].read() == content
+
+        # An HTTP/2 upload of unknown length, and a WebSocket, across TLS on both sides.
+        address, ca = cluster.setting(cluster.cache, "https"), cluster.env["HOLDFAST_CA"]
+        host, port = address.split(":")
+        tls = ssl.create_default_context(cafile=ca)
+        with tls.wrap_socket(socket.create_connection((host, port), timeout=10), server_hostname=host) as stream:
+            stream.sendall(f"GET /v1/notifications HTTP/1.1\r\nHost: {address}\r\n"
+                           f"Authorization: Bearer {user.token}\r\n"
+                           "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+                           "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n".encode())
+            assert stream.recv(4096).startswith(b"HTTP/1.1 101")
+            subprocess.run(["curl", "-fsS", "--noproxy", "*", "--cacert", ca, "--oauth2-bearer", user.token, "-T-",
+                            f"https://{address}/v1/{path}"], input=content, check=True, timeout=60)
+            assert b'"change"' in stream.recv(4096)
+        assert user.send("GET", path) == content
     finally:
         cluster.configure("--forwarding", "off")
