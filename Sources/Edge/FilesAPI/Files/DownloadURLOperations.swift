@@ -18,7 +18,7 @@ enum DownloadURLOperations {
     private static let documentLimitBytes = 1 << 20
     private static let maxConcurrentLookups = 16
     private static let lifetimeSeconds: ClosedRange<UInt64> = 1...604_800
-    /// By default, a URL expires with the window after the current one. Asking again within a
+    /// A URL without `expires_in` ends with the window after the current one. Asking again in one
     /// window returns the same URL, which caches and browsers still know.
     private static let windowSeconds: Int64 = 3_600
 
