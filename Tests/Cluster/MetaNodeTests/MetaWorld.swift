@@ -327,7 +327,7 @@ private final class MetaCalls: PeerResponder {
         guard let meta = self.roles.withLock({ $0?.meta }) else {
             return .refused(code: 1, message: "not open")
         }
-        return await meta.answer(request, from: Caller(caller.node, roles: .meta))
+        return await meta.answer(request, from: Caller(caller.node, roles: .all))
     }
 
     func receive(_ message: [UInt8], kind: UInt16, from caller: Caller) {

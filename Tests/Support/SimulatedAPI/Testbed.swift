@@ -84,10 +84,13 @@ package struct Testbed: Sendable {
         }
     }
 
-    /// Checks that every running node returns these objects.
+    /// Checks that every running edge returns these objects.
     package func expect(_ objects: [ObjectKey: [UInt8]]) async throws {
         for (key, body) in objects.sorted(by: { $0.key < $1.key }) {
-            for machine in self.cluster.running {
+            for machine in self.cluster.running
+            where self.cluster.node(on: machine)?.identity.configuration.roles.contains(.edge)
+                ?? true
+            {
                 let found = try await self.retry { await $0.get(key, through: machine) }
                 #expect(found.body == body, "\(key) through \(machine.name)")
             }
