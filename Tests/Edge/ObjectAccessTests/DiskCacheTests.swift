@@ -149,8 +149,9 @@ struct DiskCacheTests {
     @Test func `after a power cut, every file is served intact or fetched again`() throws {
         let world = CacheWorld()
         defer { world.simulator.discard() }
-        let file = try RemoteFile(someBytes(1_000_000), chunkBytes: 70_000)
         for _ in 0..<4 {
+            // The same file each time, but the line's clock must restart with the machine's.
+            let file = try RemoteFile(someBytes(1_000_000), chunkBytes: 70_000)
             world.run(endingWith: .powerCut) { blocks in
                 for _ in 0..<2 { try await world.read(file, blocks) }
                 #expect(try await world.read(file, blocks).allSatisfy { $0 == .disk })
@@ -225,7 +226,8 @@ struct DiskCacheTests {
             let (reader, began) = (world.reader(file, blocks), world.loop.now)
             while try await reader.next() != nil {}
             let atFullRate = Duration.nanoseconds(file.bytes.count * RemoteFile.nanosecondsPerByte)
-            #expect(atFullRate / (world.loop.now - began) > 0.9)
+            // The line is idle only for the first round trip, and while the window grows.
+            #expect(world.loop.now - began < atFullRate + .milliseconds(200))
             #expect(file.fetches.count == 32)
         }
     }

@@ -58,13 +58,6 @@ package struct ChunkRun: WireMessage, Equatable {
         return request
     }
 
-    /// Like `request(_:at:)`, for a chunk that is given by name.
-    package func request(_ frames: Range<Int>, of name: ChunkName) -> FrameRequest? {
-        guard let index = self.chunks.firstIndex(where: { $0.name == name }) else { return nil }
-        let position = self.chunks[..<index].reduce(self.start) { $0 + UInt64($1.plainLength) }
-        return self.request(frames, at: position)
-    }
-
     /// A request for all of the run, or `nil` unless it is a single block.
     package var wholeRequest: FrameRequest? {
         var cursor = BlockCursor(self)
