@@ -315,6 +315,8 @@ package final class HTTPExchange {
     private func send(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeError) {
         do throws(StreamError) { try await self.messages.send(bytes) } catch {
             self.isLast = true
+            // Otherwise the stream would end normally when the responder returns.
+            self.http2?.close()
             throw error == .deadlineExceeded ? .tooSlow : .connection(error)
         }
     }

@@ -181,6 +181,8 @@ final class ServerConnection {
             try await self.messages.flush()
             stream.finishWriting()
             while !stream.isResponseSent { try await self.messages.writable(by: .distantFuture) }
+            // If a reset follows at once, curl 7.88 drops the response.
+            if !stream.hasRequestEnded { await self.linger() }
         } catch {
             // The stream was reset, or the client is too slow.
         }

@@ -74,7 +74,9 @@ private let fullFrame = String(repeating: "x", count: 16_384)
         try serveHTTP2 { client, _ in
             let length = Frame.literal("content-length", "1000000")
             try await client.send([.request(1, "/ignore", method: "PUT", length)])
-            #expect(await client.events() == ["1 200", "1 end", "1 reset 0"])
+            #expect(await client.events() == ["1 200", "1 end"])
+            #expect(await client.events(for: .seconds(2)) == ["1 reset 0"])
+            #expect(client.windows[1] == nil)
         }
     }
 
@@ -266,7 +268,7 @@ private let fullFrame = String(repeating: "x", count: 16_384)
     @Test func `a stalled upload gets 408`() throws {
         try serveHTTP2 { client, _ in
             try await client.send([.request(1, "/echo", method: "PUT")])
-            #expect(await client.events(for: .seconds(31)) == ["1 408", "1 end", "1 reset 0"])
+            #expect(await client.events(for: .seconds(33)) == ["1 408", "1 end", "1 reset 0"])
         }
     }
 

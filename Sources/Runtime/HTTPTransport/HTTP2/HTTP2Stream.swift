@@ -16,12 +16,12 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
     private(set) var isResponseComplete = false
     /// Whether the whole response has been passed to the connection.
     private(set) var isResponseSent = false
+    private(set) var hasRequestEnded = false
 
     private let id: Int32
     private let connection: HTTP2Connection
     private var unread = BodyBuffer()
     private var windowBytes = HTTP2Stream.initialWindowBytes
-    private var hasRequestEnded = false
     /// The bytes that are missing from a response of declared length.
     private var missingBytes: UInt64?
     /// The error that all further calls throw.
@@ -69,7 +69,9 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
     /// Widens the receive window as far as the connection can afford, and returns whether it could.
     private func growWindow() -> Bool {
         let growth = min(Self.maxWindowBytes - self.windowBytes, self.connection.spareWindowBytes)
-        guard growth > 0, self.connection.server.allowsPause else { return false }
+        guard growth > 0, !self.isResponseComplete, self.connection.server.allowsPause else {
+            return false
+        }
         self.connection.spareWindowBytes -= growth
         self.windowBytes += growth
         self.connection.session.setWindow(of: self.id, to: self.windowBytes)
