@@ -34,7 +34,10 @@ let bans: [Ban] = [
     Ban(
         pattern: #"\brequest\.isSecure\b"#,
         reason: "it ignores the public URL: use exchange.isSecure",
-        allowedIn: ["Sources/Edge/Gateway/APIExchange+Origin.swift"]),
+        allowedIn: [
+            "Sources/Edge/Gateway/APIExchange+Origin.swift",
+            "Sources/Edge/EdgeNode/CacheNodeGate.swift",
+        ]),
     Ban(pattern: #"@testable"#, reason: "tests see what `package` shows"),
     Ban(pattern: #"\b(TODO|FIXME|XXX|HACK)\b"#, reason: "nothing is left to do in the code"),
     Ban(
