@@ -45,6 +45,7 @@ test("without a cache node nothing is requested", async () => {
 
 for (const [fault, respond] of Object.entries({
     "changes a byte": () => new Response(Buffer.concat([content.subarray(0, -1), Buffer.of(~content.at(-1))])),
+    "appends a byte": () => new Response(Buffer.concat([content, Buffer.of(0)])),
     "truncates the file": () => new Response(content.subarray(0, blockBytes)),
     "is cut off from the cluster": () => new Response("", {status: 503}),
     "is down": () => Promise.reject(new TypeError("Failed to fetch")),

@@ -93,6 +93,8 @@ async function readVerified(stream, expected, onProgress) {
         hashes.push(await sha256(filled));
         parts.push(new Blob([filled]));
     }
+    // Reading to the end also keeps the connection usable.
+    if (rest.length > 0 || !(await reader.read()).done) throw new Error("too long");
     if (await contentHash(hashes) !== expected.content_hash) throw new Error("checksum mismatch");
     // A blob has the app's origin, so its type must not be one that can run scripts.
     return new Blob(parts, {type: "application/octet-stream"});
