@@ -33,7 +33,7 @@ export class ClusterView {
                 {key: "role", title: "Roles", cell: node => element("span", {}, node.roles.join(", "))},
                 {key: "disk", title: "Disk", cell: diskCell},
                 {key: "cache", title: "Cache", cell: cacheCell},
-                {key: "place", title: "Address", cell: node => element("span", {}, node.address)},
+                {key: "place", title: "Address", cell: ({address}) => element("span", {title: address}, address)},
             ],
             preview: () => icon("node"),
             onMenu: ([node], place) => openMenu(commandsFor(node), place),
@@ -150,9 +150,9 @@ function describeHits({hit_ratio: ratio}) {
 /** The hit ratio and the bytes saved by each tier, since the node started. */
 function cacheCell({cache}) {
     if (!cache?.up) return "";
-    const saved = `${format.size(cache.memory_bytes)} from memory, ${format.size(cache.disk_bytes)} from disk`;
-    return element("div", {class: "disk", title: `Served ${saved}. Fetched ${format.size(cache.origin_bytes)}`},
-        element("span", {}, describeHits(cache)), cache.hit_ratio !== null && element("small", {}, saved));
+    const saved = `${format.size(cache.memory_bytes)} RAM, ${format.size(cache.disk_bytes)} disk`;
+    return element("div", {class: "disk", title: `Saved: ${saved}. Fetched: ${format.size(cache.origin_bytes)}`},
+        element("small", {}, describeHits(cache)), cache.hit_ratio !== null && element("small", {}, saved));
 }
 
 function diskCell(node) {
