@@ -38,12 +38,15 @@ import Testing
 
     @Test func `a second download of a file comes from the cache node's memory`() throws {
         try Self.run { office in
-            expectTrue(try await office.get("large", into: "/a") == Self.large)
+            // A simulated node caches only 2 MiB.
+            let content = bytes(600_000, 4)
+            try await office.user.expect(201, "PUT /v1/content/ben/a", body: content)
+            expectTrue(try await office.get("a", into: "/a") == content)
             let first = try office.status
-            #expect(first.missBytes >= Self.large.count)
-            expectTrue(try await office.get("large", into: "/b") == Self.large)
+            #expect(first.missBytes >= content.count)
+            expectTrue(try await office.get("a", into: "/b") == content)
             #expect(try office.status.missBytes == first.missBytes)
-            #expect(try office.status.memory.hitBytes - first.memory.hitBytes >= Self.large.count)
+            #expect(try office.status.memory.hitBytes - first.memory.hitBytes >= content.count)
         }
     }
 
