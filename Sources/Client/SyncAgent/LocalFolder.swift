@@ -110,7 +110,7 @@ final class LocalFolder {
             self.didChange(path)
             self.unscanned.append(place)
         }
-        self.trees.update(entry.id) { $0.local?.isExecutable = bit }
+        self.trees.didSetExecutable(entry.id, bit)
     }
 
     // MARK: Checked paths

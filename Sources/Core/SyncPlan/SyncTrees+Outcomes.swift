@@ -26,10 +26,15 @@ extension SyncTrees {
 
     /// Records that the server has applied `change` to the item with `stamp`.
     package func didSend(_ id: EntryID, _ change: SentChange, stamp: RemoteStamp) {
-        let isUnknown = self.entry(withNumber: stamp.number) == nil
+        let owner = self.entry(withNumber: stamp.number)
         self.update(id) { entry in
             guard entry.sent.contains(change) else { return }
-            if isUnknown, entry.remoteStamp == nil { entry.remoteStamp = stamp }
+            // The feed may have given the item to another entry that sent the same creation. If
+            // this one counted as synced too, it would look deleted on the server.
+            if let owner, owner.id != id, owner.synced != nil {
+                return entry.sent.removeAll { $0 == change }
+            }
+            if owner == nil, entry.remoteStamp == nil { entry.remoteStamp = stamp }
             entry.confirm(change)
         }
     }
@@ -77,6 +82,15 @@ extension SyncTrees {
             entry.synced?.place = place
             entry.mayBeDownloaded = false
             entry.sent.removeAll { $0.content != nil }
+        }
+    }
+
+    /// Records that a file was given the server's executable bit. The synced tree gets it too, or
+    /// it would look like the user's change if the server's bit changed back before the next plan.
+    package func didSetExecutable(_ id: EntryID, _ isExecutable: Bool) {
+        self.update(id) { entry in
+            entry.local?.isExecutable = isExecutable
+            entry.synced?.isExecutable = isExecutable
         }
     }
 

@@ -89,7 +89,7 @@ struct ModelStep {
             trees.didHashRemote(id, version: version, hash: node.content?.hash)
         case .move(.local, let place): trees.didMoveLocal(id, to: place, isAside: false)
         case .renameAside(let place): trees.didMoveLocal(id, to: place, isAside: true)
-        case .setExecutable(.local): trees.update(id) { $0.local?.isExecutable.toggle() }
+        case .setExecutable(.local): trees.didSetExecutable(id, item?.isExecutable == true)
         case .delete(.local): if item == nil { trees.untrack(id) } else { trees.didKeepFolder(id) }
         case .delete(.remote): trees.didDeleteRemote(id)
         case .createFolder, .move, .setExecutable, .upload, .copyRemote: break

@@ -24,6 +24,12 @@ struct SyncTreesTests {
         return trees.apply(update)
     }
 
+    private func steps(of id: EntryID, in trees: SyncTrees, busy: Set<EntryID> = []) -> [Step] {
+        let context = Planner.Context(
+            isWritable: true, now: Timestamp(milliseconds: 0), user: "", busy: busy)
+        return Planner(trees, context).plan().steps.filter { $0.id == id }
+    }
+
     /// Commits a folder `a` with a settled file `f` and an unconfirmed upload of `g`.
     private func committedTrees() throws -> SyncTrees {
         let trees = try SyncTrees(self.store)
@@ -67,20 +73,53 @@ struct SyncTreesTests {
     @Test func `a move that is undone while it is being sent is still our own`() throws {
         let trees = try self.committedTrees()
         let id = try #require(trees.entry(withNumber: 2)?.id)
-        func steps(busy: Set<EntryID> = []) -> [Step] {
-            let context = Planner.Context(
-                isWritable: true, now: Timestamp(milliseconds: 0), user: "", busy: busy)
-            return Planner(trees, context).plan().steps.filter { $0.id == id }
-        }
         trees.update(id) { $0.local?.place.name = "c" }
-        #expect(steps().compactMap(trees.willSend).count == 1)
+        #expect(self.steps(of: id, in: trees).compactMap(trees.willSend).count == 1)
         trees.update(id) { $0.local?.place.name = "a" }
-        #expect(steps(busy: [id]) == [])
+        #expect(self.steps(of: id, in: trees, busy: [id]) == [])
         try trees.commit()
         var moved = self.item(2, in: 1, "c")
         moved.stamp.change += 1
         #expect(self.apply([moved], to: trees))
-        #expect(steps().map(\.operation) == [.move(.remote, to: Place(.root, "a"))])
+        #expect(
+            self.steps(of: id, in: trees).map(\.operation) == [
+                .move(.remote, to: Place(.root, "a"))
+            ])
+    }
+
+    @Test func `an executable bit that the server sets and clears is not sent back`() throws {
+        let trees = try self.committedTrees()
+        let id = try #require(trees.entry(withNumber: 3)?.id)
+        var file = self.item(3, in: 2, "f", value: 1)
+        for bit in [true, false] {
+            file.isExecutable = bit
+            file.stamp.change += 1
+            #expect(self.apply([file], to: trees))
+            #expect(self.steps(of: id, in: trees).map(\.operation) == [.setExecutable(.local)])
+            trees.didSetExecutable(id, bit)
+        }
+    }
+
+    @Test func `a new folder is not deleted because another entry was given its item`() throws {
+        let trees = try self.committedTrees()
+        let (first, second) = (trees.create(isFolder: true), trees.create(isFolder: true))
+        let folder = self.item(4, in: 1, "c")
+        // The user moves the first away and creates the second before either response arrives.
+        var changes: [SentChange] = []
+        for id in [first, second] {
+            trees.update(id) { $0.local = Node(Place(.root, "c")) }
+            changes += self.steps(of: id, in: trees).compactMap(trees.willSend)
+            if id == first { trees.update(id) { $0.local?.place.name = "d" } }
+        }
+        try #require(changes.count == 2)
+        // The second request wins, but the feed comes first and is taken to confirm the first.
+        #expect(self.apply([folder], to: trees))
+        trees.didSend(second, changes[1], stamp: folder.stamp)
+        #expect(self.steps(of: second, in: trees) == [])
+        var moved = self.item(4, in: 1, "d")
+        moved.stamp.change += 1
+        #expect(self.apply([moved], to: trees))
+        #expect(self.steps(of: second, in: trees).map(\.operation) == [.createFolder(.remote)])
     }
 
     @Test func `reopening restores everything, and loads only the entries that differ`() throws {
