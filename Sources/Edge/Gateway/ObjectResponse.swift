@@ -8,7 +8,7 @@ import Primitives
 package struct ObjectResponse: Sendable {
     /// Headers that replace the stored ones, with lowercased names: S3's `response-…` parameters.
     package var overrides: [(name: String, value: String)] = []
-    /// For how many seconds a browser may keep an object that has neither `Cache-Control` nor
+    /// The seconds for which a browser may keep an object that has neither `Cache-Control` nor
     /// `Expires`, or `nil` to say nothing.
     package var defaultMaxAge: Int64?
     /// Whether to send `x-amz-version-id`.
