@@ -73,7 +73,7 @@ struct BatchOperations: Sendable {
                 changes.append(.success(change))
             } catch {
                 guard let field = error.field, ["name", "path"].contains(field),
-                    member.has(field)
+                    try member.text(field) != nil
                 else { throw error }
                 changes.append(.failure(error))
             }
