@@ -29,8 +29,8 @@ package final class LeaseTable: Sendable {
     private static let maxLifetime: Duration = .seconds(86_400)
     /// The maximum age of a credential in a `TTLCache`, which it reaches during an outage.
     private static let maxCredentialAge: Duration = .seconds(5)
-    /// How recently the groups must have been confirmed for the edge itself to reuse a lease (P2).
-    /// Otherwise the API decides, by its rules for outages.
+    /// How recently the groups must have been confirmed for the edge itself to reuse a lease in a
+    /// drive (P2). Otherwise the API decides, by its rules for outages.
     private static let maxStaleness: Duration = .seconds(1)
 
     let access: ObjectAccess
@@ -83,8 +83,11 @@ package final class LeaseTable: Sendable {
         else { return false }
         let now = exchange.loop.now
         let use = LeaseUse(.reused, age: now - lease.issued, staleness: now - confirmed)
-        guard use.age < terms.lifetime,
-            use.staleness < min(Self.maxStaleness, self.streams.boundedAge),
+        // Hits let the API's caches go cold, so it would make the URLs of buckets wait in an
+        // outage.
+        let isInBucket = terms.reuse.tags.contains { if case .object = $0 { true } else { false } }
+        guard use.age < terms.lifetime, use.staleness < self.streams.boundedAge,
+            isInBucket || use.staleness < Self.maxStaleness,
             self.allows(exchange, terms.reuse)
         else { return false }
         if terms.reuse.age == .current {
