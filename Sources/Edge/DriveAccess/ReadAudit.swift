@@ -15,7 +15,7 @@ package final class ReadAudit: Sendable {
         let drive: BucketName
         let user: UserName
         let item: ItemNumber
-        let address: String
+        var address: String
         let label: String
     }
 
@@ -31,6 +31,8 @@ package final class ReadAudit: Sendable {
 
     private struct State: Sendable {
         var reads: [Key: Reads] = [:]
+        /// How many of `reads` came through cache nodes.
+        var relayedCount = 0
         var isFlushScheduled = false
         /// The entries that are being committed.
         var inFlightCount = 0
@@ -41,6 +43,11 @@ package final class ReadAudit: Sendable {
     private static let drainPollInterval: Duration = .milliseconds(10)
     /// The maximum number of entries that wait for a flush, and of those being committed.
     private static let maxEntries = 50_000
+    /// Cache nodes can invent reads and addresses, so they get a part of each flush. Beyond the
+    /// first limit, their entries have only the node's address.
+    private static let maxRelayedAddresses = 1_000
+    private static let maxRelayedEntries = 10_000
+    private static let relayMark = "via"
 
     private let objects: ObjectAccess
     private let dropped: Counter
@@ -51,6 +58,11 @@ package final class ReadAudit: Sendable {
         self.dropped = registry.counter(
             "holdfast_audit_entries_dropped_total",
             help: "Audit entries for reads that were dropped, or whose commit was not confirmed.")
+    }
+
+    /// Returns an entry's address for a client whose address a cache node has stated.
+    package static func address(_ client: String, via node: String) -> String {
+        "\(client) \(Self.relayMark) \(node)"
     }
 
     /// Counts a read for the next flush.
@@ -78,14 +90,24 @@ package final class ReadAudit: Sendable {
         on loop: any EventLoop, count: UInt32 = 1
     ) {
         guard let origin = subject.origin else { return }
-        let key = Key(
+        let words = origin.address.splitBytes(separator: " ")
+        let relay = words.count == 3 ? "\(Self.relayMark) \(words[2])" : nil
+        var key = Key(
             drive: drive, user: subject.user, item: item, address: origin.address,
             label: origin.label)
         let now = self.objects.environment.wallClock
         let mustSchedule = self.state.withLock { state in
-            guard state.reads.count < Self.maxEntries || state.reads[key] != nil else {
-                self.dropped.add()
-                return false
+            if let relay, state.relayedCount >= Self.maxRelayedAddresses, state.reads[key] == nil {
+                key.address = relay
+            }
+            if state.reads[key] == nil {
+                guard state.reads.count < Self.maxEntries,
+                    relay == nil || state.relayedCount < Self.maxRelayedEntries
+                else {
+                    self.dropped.add()
+                    return false
+                }
+                if relay != nil { state.relayedCount += 1 }
             }
             let first = Reads(ordinal: state.reads.count, name: name, first: now)
             state.reads[key, default: first].add(count)
@@ -128,7 +150,7 @@ package final class ReadAudit: Sendable {
 
     private func flush(on loop: any EventLoop) {
         let reads = self.state.withLock { state in
-            defer { (state.reads, state.isFlushScheduled) = ([:], false) }
+            defer { (state.reads, state.relayedCount, state.isFlushScheduled) = ([:], 0, false) }
             return state.reads
         }
         let ordered = reads.sorted { $0.value.ordinal < $1.value.ordinal }

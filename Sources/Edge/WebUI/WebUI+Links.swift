@@ -27,7 +27,8 @@ extension WebUI {
         }
         let found = try await self.hidingRefusals { () async throws(DriveError) in
             try await self.drives.link(
-                secret, address: exchange.clientAddress, deadline: exchange.deadline)
+                secret, address: exchange.auditAddress(exchange.clientAddress),
+                deadline: exchange.deadline)
         }
         guard let opened = found else { throw Self.linkNotFound }
         let link = opened.link

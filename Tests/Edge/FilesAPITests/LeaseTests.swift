@@ -215,6 +215,27 @@ extension APIClient {
         }
     }
 
+    @Test func `invented reads don't crowd other entries out of the audit log`() throws {
+        try APIClient.run { _, ben in
+            let cache = try await ben.testbed.addCache()
+            let id = try await ben.expect(201, "PUT content/ben/a", body: bytes(10)).string("id")
+            let target = try await ben.target(of: id)
+            try await ben.wait(.seconds(1))
+            let lease = try ContentLease(decoding: try await ben.send(as: cache, .get, target).body)
+            let hits = (0..<3_000).map {
+                FeedRequest.Hit(lease: lease.id, address: "192.0.\($0 >> 8).\($0 & 255)", count: 1)
+            }
+            let flood = FeedRequest(position: FeedPosition(), hits: hits)
+            _ = try await ben.send(as: cache, .post, CachePath.feed, flood.encoded)
+            try await ben.get("content/ben/a")
+            try await ben.wait(.seconds(11))
+            let entries = try await ben.get("audit?drive=ben").rows("entries", "action", "address")
+            // The newest is ben's own, and the one before it stands for 2,000 addresses.
+            #expect(entries.first?.contains("via") == false, "\(entries.prefix(3))")
+            expectEqual(entries.dropFirst().first, "read via \(cache.machine.host)")
+        }
+    }
+
     @Test func `only a forwarding cache node may use a session or upload through a link`() throws {
         try APIClient.run { _, ben in
             let cache = try await ben.testbed.addCache()

@@ -1,4 +1,5 @@
 import Catalog
+import DriveAccess
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -61,7 +62,7 @@ extension APIExchange {
     }
 
     /// Returns a client's address for the audit log, with that of the cache node that stated it.
-    func auditAddress(_ client: String) -> String {
-        self.cacheNode.map { "\(client) via \($0.address)" } ?? client
+    package func auditAddress(_ client: String) -> String {
+        self.cacheNode.map { ReadAudit.address(client, via: $0.address) } ?? client
     }
 }

@@ -17,6 +17,8 @@ extension LeaseTable {
     private static let maxChunks = 128
     /// How long a lease that is not reusable stays valid without a transfer.
     private static let idleTimeout: Duration = .seconds(60)
+    /// How long transfers can extend a lease. A longer one presents its request again.
+    private static let maxTransferTime: Duration = .seconds(6 * 3_600)
     private static let maxRequestBytes: UInt64 = 1 << 20
     /// The size of a block, within which a request's frames must lie.
     private static let maxFramesBytes = 1 << 20
@@ -144,7 +146,9 @@ extension LeaseTable {
             return (lease, lease.map(state.index.isWatched) ?? false)
         }
         guard let lease else { return nil }
-        let isReusable = isWatched && now - lease.issued < lease.terms?.lifetime ?? .zero
+        let overdue = now - lease.issued - (lease.terms?.lifetime ?? .zero)
+        guard overdue < Self.maxTransferTime else { return nil }
+        let isReusable = isWatched && overdue < .zero
         return lease.transfers.withLock { transfers in
             guard isReusable || now - transfers.lastActive < Self.idleTimeout else { return nil }
             transfers.lastActive = now
@@ -182,7 +186,8 @@ extension LeaseTable {
         for hit in request.hits {
             guard let address = IPAddress(hit.address)?.canonicalText else { continue }
             let lease = self.state.withLock { $0.index.find(.id(hit.lease, node)) }
-            lease?.audit?(exchange.auditAddress(address), hit.count, loop)
+            guard let lease, lease.terms != nil else { continue }
+            lease.audit?(exchange.auditAddress(address), hit.count, loop)
         }
         let active = request.active.map { (id: $0, lease: self.transfer($0, of: node)) }
         for case (let id, let lease?) in active { self.validate(lease, id, node, on: loop) }
