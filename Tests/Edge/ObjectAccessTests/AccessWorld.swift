@@ -103,7 +103,8 @@ final class FaultySource: BodySource {
 /// Returns bytes that repeat with a prime period, so that no two frames are equal.
 func someBytes(_ count: Int, seed: UInt64 = 1) -> [UInt8] {
     var generator = SeededGenerator(seed: seed)
-    var bytes = generator.bytes(min(count, 4099))
-    while bytes.count < count { bytes += bytes.prefix(min(4099, count - bytes.count)) }
+    let period = generator.bytes(min(count, 4099))
+    var bytes: [UInt8] = []
+    while bytes.count < count { bytes += period.prefix(count - bytes.count) }
     return bytes
 }
