@@ -26,10 +26,13 @@ package final class CacheNode: Sendable {
 
     /// Creates a node that isn't listening yet.
     ///
-    /// - Parameter https: The TLS configuration for clients, or `nil` to serve plain HTTP only.
+    /// - Parameters:
+    ///   - diskDirectory: The directory of the disk tier of `blocks`.
+    ///   - https: The TLS configuration for clients, or `nil` to serve plain HTTP only.
     package init(
         _ settings: HTTPServerSettings, environment: any Environment, origin: OriginClient,
-        blocks: BlockReader, https: (any ChannelSecurity)?, registry: MetricsRegistry,
+        blocks: BlockReader, diskDirectory: String?, https: (any ChannelSecurity)?,
+        registry: MetricsRegistry,
         logger: Logger
     ) {
         let follower = LeaseFollower(
@@ -37,6 +40,8 @@ package final class CacheNode: Sendable {
         let responder = CacheResponder(
             environment: environment,
             client: LeaseClient(origin: origin, follower: follower, blocks: blocks),
+            warming: WarmingBudget(
+                directory: diskDirectory, blocks: blocks, environment: environment),
             registry: registry, logger: logger)
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(

@@ -41,6 +41,7 @@ final class CacheResponder: HTTPResponder {
     let drain = DrainSignal()
     private let environment: any Environment
     private let client: LeaseClient
+    private let warming: WarmingBudget
     private let logger: Logger
     private let commonHeaders: HeaderBlock
     private let compression: CompressionBudget
@@ -51,10 +52,12 @@ final class CacheResponder: HTTPResponder {
     private let requestCount = Atomic<UInt64>(0)
 
     init(
-        environment: any Environment, client: LeaseClient, registry: MetricsRegistry, logger: Logger
+        environment: any Environment, client: LeaseClient, warming: WarmingBudget,
+        registry: MetricsRegistry, logger: Logger
     ) {
         self.environment = environment
         self.client = client
+        self.warming = warming
         self.logger = logger
         self.commonHeaders = APIExchange.commonHeaders(of: client.origin.node)
         self.compression = CompressionBudget(environment)
@@ -69,6 +72,7 @@ final class CacheResponder: HTTPResponder {
     /// Why the node can serve nothing, not even what it has cached, or `nil` if it can.
     var notReadyReason: String? {
         if self.drain.isRaised { return "draining" }
+        if self.client.origin.isRemoved { return "removed from the cluster" }
         guard let site = self.client.origin.site, let silence = self.client.follower.silence else {
             return "starting: no edge has answered yet"
         }
@@ -110,7 +114,10 @@ final class CacheResponder: HTTPResponder {
         let head = exchange.head
         // The edge would take such a request for this node's own.
         guard !head.path.starts(with: "/_/".utf8) else { throw Refusal(.noSuchKey) }
-        guard let site = self.client.origin.site else { throw .cutOff("no edge has answered yet") }
+        guard let site = self.client.origin.site else {
+            guard self.client.origin.isRemoved else { throw .cutOff("no edge has answered yet") }
+            throw Refusal(.unavailable, "This cache node was removed from the cluster")
+        }
         let isPublic =
             PublicRequest.matches(head, hostNamesBucket: false, isForCloudFront: false)
             || CloudFrontAPI.handles(head)
@@ -119,26 +126,26 @@ final class CacheResponder: HTTPResponder {
             try await self.redirect(exchange)
             return .refused
         }
+        let isRead = isPublic && (head.method == .get || head.method == .head)
+        let isReload =
+            isRead && head.headers.text("cache-control").map(CacheControl.demandsValidation) == true
         var isRequesting = false
-        if isPublic, head.method == .get || head.method == .head,
-            head.headers.text("cache-control").map(CacheControl.demandsValidation) != true
-        {
+        if isRead, !isReload {
             switch await self.find(exchange, site) {
-            case .found(let found):
-                let now = exchange.loop.now
-                let use = LeaseUse(
-                    .reused, age: now - found.requested, staleness: now - found.confirmed)
-                try await self.serve(found.value, as: use, site, exchange, transport)
-                return .reused
+            case .found(let found): return try await self.reuse(found, site, exchange, transport)
             case .mustRequest: isRequesting = true
             case .requested, .missing: break
             }
         }
         let requested = exchange.loop.now
         let answer: LeaseClient.Answer
-        do {
+        do throws(Refusal) {
             defer { if isRequesting { self.client.follower.endRequest(for: ReuseKey(head)) } }
             answer = try await self.present(exchange, transport, isPublic: isPublic)
+        } catch {
+            guard isReload, error.status == .unavailable, let found = self.fallback(for: exchange)
+            else { throw error }
+            return try await self.reuse(found, site, exchange, transport)
         }
         switch answer {
         case .lease(let lease, let source):
@@ -147,6 +154,12 @@ final class CacheResponder: HTTPResponder {
             try await self.serve(lease, as: use, site, exchange, transport)
             return .leased
         case .response(let response):
+            if isReload, response.head.status == .unavailable,
+                let found = self.fallback(for: exchange)
+            {
+                response.close()
+                return try await self.reuse(found, site, exchange, transport)
+            }
             await transport.relay(response, self.environment)
             return .relayed
         }
@@ -169,6 +182,16 @@ final class CacheResponder: HTTPResponder {
         return lookup(coalesces: false)
     }
 
+    /// Returns the lease that serves a reload which the cluster can't validate.
+    private func fallback(for exchange: APIExchange) -> LeaseCache<ContentLease>.Found? {
+        guard let site = self.client.origin.site,
+            case .found(let found) = self.client.follower.find(
+                ReuseKey(exchange.head), client: exchange.clientAddress, at: exchange.loop.now,
+                maxStaleness: site.maxStaleness, coalesces: false)
+        else { return nil }
+        return found
+    }
+
     private func present(
         _ exchange: APIExchange, _ transport: HTTPExchange, isPublic: Bool
     ) async throws(Refusal) -> LeaseClient.Answer {
@@ -186,6 +209,16 @@ final class CacheResponder: HTTPResponder {
     }
 
     // MARK: Leases
+
+    private func reuse(
+        _ found: LeaseCache<ContentLease>.Found, _ site: CacheSite, _ exchange: APIExchange,
+        _ transport: HTTPExchange
+    ) async throws(Refusal) -> Outcome {
+        let now = exchange.loop.now
+        let use = LeaseUse(.reused, age: now - found.requested, staleness: now - found.confirmed)
+        try await self.serve(found.value, as: use, site, exchange, transport)
+        return .reused
+    }
 
     private func serve(
         _ lease: ContentLease, as use: LeaseUse, _ site: CacheSite, _ exchange: APIExchange,
@@ -215,11 +248,11 @@ final class CacheResponder: HTTPResponder {
             exchange.head.method == .get
         else { return try await lease.response.serve(reader, to: exchange, as: use) }
         reader.mayStore = lease.response.mayStore
-        try await Self.warm(reader, exchange, hasClientClosed: transport.hasClientClosed)
+        try await self.warm(reader, exchange, hasClientClosed: transport.hasClientClosed)
     }
 
     /// Puts the requested bytes on the disk tier, and responds with 204 when they are there.
-    private static func warm(
+    private func warm(
         _ reader: ObjectReader, _ exchange: APIExchange, hasClientClosed: () -> Bool
     ) async throws(Refusal) {
         var range = 0..<reader.head.size
@@ -229,6 +262,18 @@ final class CacheResponder: HTTPResponder {
         case .preconditionFailed: throw Refusal(.preconditionFailed)
         case .whole, .several, .notModified: break
         }
+        let capacity = await self.warming.capacityBytes(on: exchange.loop)
+        let fits = self.warming.begin(
+            String(decoding: exchange.head.path, as: UTF8.self), sizeBytes: reader.head.size,
+            client: exchange.clientAddress,
+            capacityBytes: capacity, at: exchange.loop.now)
+        guard fits else {
+            throw Refusal(
+                .diskFull,
+                "The cache's disk holds only \(capacity) bytes, too few for this file"
+                    + (reader.head.size > capacity ? "" : " and those that were just warmed"))
+        }
+        defer { self.warming.end(client: exchange.clientAddress, at: exchange.loop.now) }
         for start in stride(from: range.lowerBound, to: range.upperBound, by: Self.warmStepBytes) {
             reader.restrict(to: start..<min(start + UInt64(Self.warmStepBytes), range.upperBound))
             let isStored: Bool
@@ -268,8 +313,14 @@ final class CacheResponder: HTTPResponder {
         await exchange.respond(Status(307), headers)
     }
 
-    /// Responds in the files API's format for its paths, and in S3's for all others.
+    /// Responds in plain text to a browser that opens a share link, in the files API's format for
+    /// its paths, and in S3's for all others.
     private static func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
+        if exchange.head.acceptsHTML, exchange.head.path.starts(with: "/s/".utf8) {
+            return await exchange.refuse(refusal, contentType: "text/plain; charset=utf-8") {
+                Array("\(refusal.message)\n".utf8)
+            }
+        }
         guard FilesAPI.handles(exchange.head) else {
             return await exchange.refuse(refusal, contentType: "application/xml") {
                 LinkErrorDocument.write(refusal, resource: exchange.head.path, id: exchange.id)

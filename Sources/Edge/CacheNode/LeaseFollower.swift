@@ -153,10 +153,18 @@ final class LeaseFollower: Sendable {
         self.loop.spawn {
             while !self.state.withLock({ $0.isStopped }) {
                 if await self.poll() { continue }
+                if self.origin.isRemoved { self.revokeAll() }
                 self.origin.recheck()
                 do { try await self.loop.sleep(for: Self.retryPause) } catch { return }
             }
         }
+    }
+
+    /// Drops all leases, and stops the transfers that use them.
+    private func revokeAll() {
+        self.removeAll()
+        let watched = self.state.withLock { $0.transfers }
+        for (_, transfer) in watched.sorted(by: { $0.key < $1.key }) { transfer.access.revoke() }
     }
 
     /// Stops polling, and reports the last hits.

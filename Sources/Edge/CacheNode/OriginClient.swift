@@ -39,6 +39,14 @@ package final class OriginClient: Sendable {
         var isChecking = false
         var lastCheck: Instant?
         var isConnected = false
+        var isRemoved = false
+    }
+
+    /// An edge's answer to a report.
+    private enum Reply {
+        case accepted(CacheAssignment)
+        case removed
+        case unavailable
     }
 
     /// The timeout of a report or a ping, including the handshakes of a new connection.
@@ -82,10 +90,12 @@ package final class OriginClient: Sendable {
     /// The edge in use, or `nil` before any has answered.
     package var edge: NodeID? { self.endpoint?.node }
     package var endpoint: HTTPEndpoint? { self.state.withLock { $0.endpoint } }
-    /// The node's settings, or `nil` before any edge has answered.
+    /// The node's settings, or `nil` before any edge has answered and after its removal.
     package var site: CacheSite? { self.state.withLock { $0.assignment?.site } }
     /// The scheme and host at which clients reach the cluster without this node.
     package var clusterURL: String? { self.state.withLock { $0.assignment?.clusterURL } }
+    /// Whether an edge has said that this node was removed, and none has accepted it since.
+    var isRemoved: Bool { self.state.withLock { $0.isRemoved } }
 
     // MARK: Requests
 
@@ -192,15 +202,28 @@ package final class OriginClient: Sendable {
 
     private func check(_ report: CacheReport) async {
         for endpoint in self.candidates() {
-            guard let assignment = await self.send(report, to: endpoint) else { continue }
-            self.use(endpoint, assignment)
-            return self.warm(endpoint)
+            switch await self.send(report, to: endpoint) {
+            case .accepted(let assignment):
+                self.use(endpoint, assignment)
+                return self.warm(endpoint)
+            // The others are still asked, so that one stolen edge can't disable this node.
+            case .removed: self.noteRemoval()
+            case .unavailable: break
+            }
         }
         let wasConnected = self.state.withLock { state in
             defer { (state.isChecking, state.isConnected) = (false, false) }
             return state.isConnected
         }
         if wasConnected { self.logger.warning("no edge is reachable and ready") }
+    }
+
+    private func noteRemoval() {
+        let wasRemoved = self.state.withLock { state in
+            defer { (state.isRemoved, state.isConnected, state.assignment) = (true, false, nil) }
+            return state.isRemoved
+        }
+        if !wasRemoved { self.logger.warning("this node was removed from the cluster") }
     }
 
     /// Returns all edges, beginning with the one in use. The first choice depends on this node's
@@ -214,16 +237,18 @@ package final class OriginClient: Sendable {
         return Array(all[first...] + all[..<first])
     }
 
-    private func send(_ report: CacheReport, to endpoint: HTTPEndpoint) async -> CacheAssignment? {
+    private func send(_ report: CacheReport, to endpoint: HTTPEndpoint) async -> Reply {
         do {
             let response = try await self.client(on: self.loop).send(
                 Self.request(.post, CachePath.report), to: endpoint, body: .bytes(report.encoded),
                 deadline: self.loop.now + Self.checkTimeout)
             let body = try await response.collect(limit: Self.maxAssignmentBytes)
-            return response.head.status == .ok ? try CacheAssignment(decoding: body) : nil
+            if response.head.status == .gone { return .removed }
+            guard response.head.status == .ok else { return .unavailable }
+            return .accepted(try CacheAssignment(decoding: body))
         } catch {
             self.logger.debug("report failed", ["edge": endpoint.address, "error": "\(error)"])
-            return nil
+            return .unavailable
         }
     }
 
@@ -231,7 +256,7 @@ package final class OriginClient: Sendable {
         let before = self.state.withLock { state in
             defer {
                 (state.endpoint, state.assignment) = (endpoint, assignment)
-                (state.isChecking, state.isConnected) = (false, true)
+                (state.isChecking, state.isConnected, state.isRemoved) = (false, true, false)
             }
             return state
         }

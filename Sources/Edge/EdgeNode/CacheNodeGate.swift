@@ -23,8 +23,7 @@ struct CacheNodeGate: HTTPResponder {
         self.health.refreshNodes()
         do throws(HTTPExchangeError) {
             guard let node = request.peer?.node, let site = self.cluster.cacheSite(of: node) else {
-                // The node was removed, or added so recently that this edge doesn't know it yet.
-                return exchange.abort()
+                return try await self.refuse(request, exchange)
             }
             if request.head.path.elementsEqual(CachePath.report.utf8) {
                 try await self.acceptReport(of: node, site, exchange)
@@ -38,6 +37,18 @@ struct CacheNodeGate: HTTPResponder {
         } catch {
             exchange.abort()
         }
+    }
+
+    /// Answers a removed node's report with 410. Any other request just loses its connection, as do
+    /// those of a node that was added so recently that this edge doesn't know it yet.
+    private func refuse(
+        _ request: HTTPRequest, _ exchange: HTTPExchange
+    ) async throws(HTTPExchangeError) {
+        guard let node = request.peer?.node, self.cluster.isRemoved(node),
+            request.head.path.elementsEqual(CachePath.report.utf8)
+        else { return exchange.abort() }
+        _ = try await exchange.collectBody(limit: Self.maxReportBytes)
+        try await exchange.respond(OutgoingResponse(.gone))
     }
 
     /// Returns the request with the client's address and scheme, or `nil` if the address is

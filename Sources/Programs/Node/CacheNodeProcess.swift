@@ -39,7 +39,8 @@ package final class CacheNodeProcess: Sendable {
             access, environment: environment, registry: registry, logger: logger)
         let node = CacheNode(
             options.edge.http, environment: environment, origin: origin,
-            blocks: blocks, https: security.https, registry: registry, logger: logger)
+            blocks: blocks, diskDirectory: access.diskCache.directory, https: security.https,
+            registry: registry, logger: logger)
         await startup.watchServerCertificate()
         do throws(StreamError) {
             try await node.start(http: configuration.edge, https: configuration.https)

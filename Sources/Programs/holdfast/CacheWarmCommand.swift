@@ -20,9 +20,18 @@ enum CacheWarmCommand {
         let progress = TransferProgress()
         let display = ProgressDisplay(
             "warmed", progress, isQuiet: options.flag("quiet"), environment)
-        try await ClientCommand.runTransfer(client, environment, display) {
-            () async throws(FileClientError) in
-            try await warming.run(path, progress: progress, report: display.report)
+        do throws(CommandError) {
+            try await ClientCommand.runTransfer(client, environment, display) {
+                () async throws(FileClientError) in
+                try await warming.run(path, progress: progress, report: display.report)
+            }
+        } catch {
+            guard case .transfer(.retriesExhausted(_, let address, .unreachable, _, _)) = error,
+                !client.options.edges.contains(address)
+            else { throw error }
+            throw .failed(
+                "could not connect to the cache node \(address); check its URL, and that it is "
+                    + "running")
         }
         return display.exitStatus
     }

@@ -1,0 +1,60 @@
+import CacheNode
+import Formats
+import HTTPSyntax
+import Node
+import ObjectAccess
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Testing
+
+/// What a cache node does when it lacks the cluster, or space on its disk.
+@Suite struct OutageTests {
+    @Test func `a removed node stops serving, whatever its staleness bound`() throws {
+        try Branch.run(maxStaleness: .seconds(3_600)) { branch in
+            let url = try await branch.publish("a", [1]).url
+            try await branch.cache(url, [1])
+            let cluster = branch.testbed.cluster
+            try await cluster.remove(branch.cache.id, isLost: false, by: cluster.makeOperator())
+            try await branch.ben.wait(.seconds(4))
+            try await branch.visitor.expect(503, "GET \(url)")
+            let readiness = try await branch.visitor.request("GET /readyz")
+            #expect(readiness.status == .unavailable)
+            expectEqual(readiness.text, "removed from the cluster\n")
+        }
+    }
+
+    @Test func `in an outage, a reload uses the lease and a browser gets a readable error`() throws
+    {
+        try Branch.run(maxStaleness: .seconds(3_600)) { branch in
+            let id = try await branch.publish("a", [1]).id
+            let link = try await branch.ben.link(id).string("path")
+            try await branch.settle()
+            try await branch.cache(link, [1])
+            branch.cutOff()
+            for control in ["no-cache", "max-age=0"] {
+                try await branch.download(link, [1], headers: ["Cache-Control": control])
+            }
+            let page = try await branch.visitor.expect(
+                503, "GET \(link)", headers: ["Accept": "text/html"])
+            expectEqual(page.text, "This cache node can't reach the cluster; try again\n")
+        }
+    }
+
+    @Test func `warming fails if a file, or a run of files, exceeds the disk tier`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.access.diskCache.capacityBytes = 1_000_000
+        try Branch.run(settings) { branch in
+            let first = try await branch.publish("a", bytes(600_000)).url
+            let second = try await branch.publish("b", bytes(600_001)).url
+            let large = try await branch.publish("c", bytes(1_100_000)).url
+            let warm = ["Prefer": "warm", "Range": "bytes=0-999"]
+            try await branch.visitor.expect(507, "GET \(large)", headers: warm)
+            for _ in 0..<2 { try await branch.visitor.expect(204, "GET \(first)", headers: warm) }
+            try await branch.visitor.expect(507, "GET \(second)", headers: warm)
+            try await branch.ben.wait(.seconds(4))
+            try await branch.visitor.expect(204, "GET \(second)", headers: warm)
+        }
+    }
+}
