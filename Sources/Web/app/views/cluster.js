@@ -150,9 +150,10 @@ function describeHits({hit_ratio: ratio}) {
 /** The hit ratio and the bytes saved by each tier, since the node started. */
 function cacheCell({cache}) {
     if (!cache?.up) return "";
-    const saved = `${format.size(cache.memory_bytes)} RAM, ${format.size(cache.disk_bytes)} disk`;
-    return element("div", {class: "disk", title: `Saved: ${saved}. Fetched: ${format.size(cache.origin_bytes)}`},
-        element("small", {}, describeHits(cache)), cache.hit_ratio !== null && element("small", {}, saved));
+    const saved = [`${format.size(cache.memory_bytes)} RAM`, `${format.size(cache.disk_bytes)} disk`];
+    const lines = [describeHits(cache), ...cache.hit_ratio === null ? [] : saved];
+    const title = `Saved: ${saved.join(", ")}. Fetched: ${format.size(cache.origin_bytes)}`;
+    return element("div", {class: "disk", title}, ...lines.map(line => element("small", {}, line)));
 }
 
 function diskCell(node) {
