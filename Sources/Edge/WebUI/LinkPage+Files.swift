@@ -51,7 +51,7 @@ extension LinkPage {
         let lines = children.map { child in
             let name = String(decoding: PercentCoding.encode(child.name.utf8), as: UTF8.self)
             let childURL = "\(url)/\(name)"
-            let source = hasThumbnails ? self.cached(childURL) : nil
+            let source = hasThumbnails ? childURL : nil
             return """
                 <li>\(Self.thumbnail(of: child, at: source))\
                 <a href="\(childURL)">\(Self.visible(child.name.description))</a>\
@@ -77,7 +77,7 @@ extension LinkPage {
     ///   - view: The kind of preview, or `nil` if there is none or the link has a download limit.
     ///   - text: The content for a text or Markdown preview.
     func file(_ item: Item, at url: String, view: FileType.Preview?, text: Text?) -> [UInt8] {
-        let source = self.cached("\(url)?show")
+        let source = "\(url)?show"
         let name = Self.visible(item.name.description)
         let preview: String
         switch view {
@@ -85,7 +85,6 @@ extension LinkPage {
         case .video: preview = "<video src=\"\(source)\" controls playsinline></video>"
         case .audio: preview = "<audio src=\"\(source)\" controls></audio>"
         case .pdf where item.bytes <= Self.maxPDFBytes:
-            // A script fetches it, which can't read another origin's response.
             preview = Self.noPreview(of: item, attributes: " data-pdf=\"\(url)?show\"")
         case .markdown, .text:
             preview =
@@ -96,10 +95,8 @@ extension LinkPage {
         return self.page(
             "<div class=\"preview\">\(preview)</div>",
             details: [Self.size(item.bytes), Self.date(item.modified)],
-            action: Self.button("Download", self.cached("\(url)?download")))
+            action: Self.button("Download", "\(url)?download"))
     }
-
-    private func cached(_ url: String) -> String { Self.escape(self.cacheOrigin ?? "") + url }
 
     private static func noPreview(of item: Item, attributes: String = "") -> String {
         """

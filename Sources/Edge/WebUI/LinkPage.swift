@@ -15,7 +15,7 @@ struct LinkPage {
     var origin: String?
     /// The breadcrumbs, starting at the shared item.
     var folders: [Folder] = []
-    /// The origin of the cache node that serves the visitor's downloads, previews and thumbnails.
+    /// The origin of the visitor's cache node, which `link.js` uses if it passes a probe.
     var cacheOrigin: String?
 
     /// Escapes text for HTML, and replaces bidirectional control characters, which could disguise
@@ -85,9 +85,10 @@ struct LinkPage {
         let path =
             folders.isEmpty ? "" : "<nav class=\"breadcrumbs\" aria-label=\"Folders\">\(list)</nav>"
         let origin = self.origin.map { [Self.escape($0)] } ?? []
+        let cache = self.cacheOrigin.map { " data-cache-node=\"\(Self.escape($0))\"" } ?? ""
         return self.document(
             """
-            <div class="link-page">
+            <div class="link-page"\(cache)>
             <header class="logo">\(Self.icon("holdfast"))Holdfast</header>
             <main class="card">
             <div class="title">

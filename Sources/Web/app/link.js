@@ -1,9 +1,10 @@
 // Enhances the pages of shared links (LinkPage.swift): local times, Markdown and PDF previews, navigation between
-// files, and upload progress.
+// files, the cache node, and upload progress.
 
 import {element} from "./core/dom.js";
 import * as format from "./core/format.js";
 import {renderMarkdown} from "./files/markdown.js";
+import {retryAtEdge, useCacheNode} from "./sharing/link-cache.js";
 import {FileRequestForm} from "./uploads/file-request-form.js";
 
 function showTimes(node) {
@@ -13,10 +14,10 @@ function showTimes(node) {
     }
 }
 
-/** Removes thumbnails that fail to load, which reveals the icons underneath. */
-function hideMissingThumbnails() {
+/** Retries at the edge what fails at the cache node. Removes thumbnails that fail there, which reveals the icons underneath. */
+function handleLoadErrors() {
     const hide = image => image.matches?.(".files img") && image.remove();
-    document.addEventListener("error", ({target}) => hide(target), {capture: true});
+    document.addEventListener("error", ({target}) => retryAtEdge(target) || hide(target), {capture: true});
     // Some may have failed before this script ran.
     for (const image of [...document.images]) if (image.complete && image.naturalWidth === 0) hide(image);
 }
@@ -74,7 +75,8 @@ async function refreshFolder() {
 }
 
 showTimes(document);
-hideMissingThumbnails();
+handleLoadErrors();
+for (const page of document.querySelectorAll("[data-cache-node]")) useCacheNode(page.dataset.cacheNode, page);
 for (const text of document.querySelectorAll("[data-markdown]")) showMarkdown(text);
 for (const node of document.querySelectorAll("[data-pdf]")) showPDF(node);
 for (const preview of document.querySelectorAll(".preview")) addPager(preview);

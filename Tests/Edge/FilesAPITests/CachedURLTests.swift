@@ -106,7 +106,9 @@ import Testing
                 for target in [path, "\(path)/a.png"] {
                     let page = try await ben.anonymous.expect(
                         200, "GET \(target)", headers: ["Accept": "text/html"])
-                    expectEqual(page.text.contains("\(cache.url)\(path)/a.png?"), namesCache)
+                    expectEqual(page.text.contains("data-cache-node=\"\(cache.url)\""), namesCache)
+                    // The page must work without the node.
+                    expectTrue(!page.text.contains("\(cache.url)/"))
                     let policy = page.requiredHeader("content-security-policy")
                     expectEqual(policy.contains(cache.url), namesCache)
                 }
