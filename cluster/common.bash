@@ -28,12 +28,14 @@ need_cluster() {
         fail "the cluster in $dir is incomplete (its creation may have been interrupted): remove it and run cluster/up again"
 }
 
-# Prints the IDs of all nodes, in order.
+# all_nodes [--removed]: prints the IDs of the nodes in order, and with the option also those that
+# `holdfast node remove` has marked.
+# shellcheck disable=SC2120
 all_nodes() {
     local identity
     for identity in "$dir"/node-*/identity; do
         identity=${identity%/identity}
-        echo "${identity##*/node-}"
+        if [ $# -gt 0 ] || [ ! -e "$identity/removed" ]; then echo "${identity##*/node-}"; fi
     done | sort -n
 }
 

@@ -1,6 +1,7 @@
 import Catalog
 import Placement
 import Primitives
+import Settings
 import Signing
 
 extension ClusterOperator {
@@ -16,8 +17,9 @@ extension ClusterOperator {
         guard var site = record.cacheSite else {
             throw .refused("node \(node) is not a cache node; see `holdfast node list`")
         }
+        let url = site.url
         change(&site)
-        try JoiningNode.checkHasOwnHost(site, among: nodes)
+        if site.url != url { try JoiningNode.checkHasOwnHost(site, among: nodes) }
         record.cacheSite = site
         try await self.set(record.descriptor.state, of: record)
         return site
@@ -29,7 +31,7 @@ extension CacheSite {
     package var summary: String {
         let networks = self.networks.map(\.description).joined(separator: " ")
         return "\(self.url), networks \(networks.isEmpty ? "none" : networks), "
-            + "max staleness \(self.maxStaleness.components.seconds)s, "
+            + "max staleness \(DurationText.format(self.maxStaleness.components.seconds)), "
             + "forwarding \(self.allowsForwarding ? "on" : "off")"
     }
 }

@@ -81,12 +81,10 @@ package struct JoiningNode: Sendable {
     {
         let host = Self.host(of: site)
         for node in nodes where node.isPeer {
-            guard let address = SocketAddress(node.address), !address.isLoopback,
-                address.host == host
-            else { continue }
+            guard let address = SocketAddress(node.address), address.host == host else { continue }
             throw .refused(
                 "a cache node needs its own host, but \(address.host) is that of node \(node.id); "
-                    + "pass --url")
+                    + "pass another --host or --url")
         }
     }
 

@@ -91,7 +91,11 @@ enum CacheCommand {
                 try await client.purgeCache(at: address)
                 OutputLine.write("purged the cache of \(address)")
             } catch {
-                let hint = error == .refused(status: 403) ? "; run this on its machine" : ""
+                var hint = ""
+                if error == .refused(status: 403) { hint = "; run this on its machine" }
+                if error == .refused(status: 503) {
+                    hint = "; its memory was emptied, but its disk is read-only, failing or slow"
+                }
                 ErrorLine.write("cannot purge the cache of \(address): \(error)\(hint)")
                 status = ExitStatus.failure
             }

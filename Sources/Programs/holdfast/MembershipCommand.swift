@@ -4,6 +4,7 @@ import IORuntime
 import Node
 import Primitives
 import Settings
+import Signing
 
 /// `holdfast node add`, `drain`, `undrain`, `remove` and `list`: manage the nodes of a running
 /// cluster. They need the cluster's certificate authority.
@@ -69,6 +70,10 @@ struct MembershipCommand {
         }
         let url = try options.cacheURL()
         if url != nil, roles != .cache { throw .option("url", requires: "add --roles cache") }
+        if let host = options.value("host"), IPAddress(host) == nil {
+            let hint = roles == .cache ? "; give the node's host name in --url" : ""
+            throw .usage("--host must be an IP address\(hint)")
+        }
         let sources = SettingSources(options: options)
         do throws(SettingsError) {
             self.preferences = JoiningNode.Preferences(
@@ -112,7 +117,7 @@ struct MembershipCommand {
             case (.remove, let node?):
                 try await cluster.remove(node, isLost: self.isLost, acceptedLoss: self.acceptedLoss)
                 OutputLine.write("removed node \(node) and revoked its certificate")
-                try await self.updateShellVariables(
+                try await self.updateDirectory(
                     removed: cluster.removedNodes.union([node]), environment)
             case (.list, _), (_, nil): try await self.list(cluster)
             }
@@ -145,16 +150,24 @@ struct MembershipCommand {
         OutputLine.write(
             "added node \(node) in zone \(configuration.zone): \(target)\n"
                 + "\(listener)admin \(configuration.admin)")
-        try await self.updateShellVariables(removed: cluster.removedNodes, environment)
+        try await self.updateDirectory(removed: cluster.removedNodes, environment)
     }
 
-    /// Updates the node addresses in the cluster's `env` file.
-    private func updateShellVariables(
+    /// Updates the node addresses in the cluster's `env` file, and marks the directories of removed
+    /// nodes, so that `cluster/up` doesn't start them.
+    private func updateDirectory(
         removed: Set<NodeID>, _ environment: RealEnvironment
     ) async throws(OperatorError) {
         let (directory, files) = (self.directory, environment.files)
         try await environment.blocking(.disk) { () throws(OperatorError) in
             try ShellVariables.update(clusterDirectory: directory, without: removed, files)
+            for node in removed {
+                let path = "\(directory)/node-\(node)"
+                do throws(FileError) {
+                    guard try files.status(path) != nil else { continue }
+                    try files.replace(path + "/removed", with: [])
+                } catch { throw .refused("cannot mark \(path) as removed: \(error)") }
+            }
         }
     }
 

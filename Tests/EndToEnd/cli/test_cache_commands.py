@@ -27,7 +27,9 @@ def test_an_operator_adds_configures_purges_and_removes_a_cache_node(tmp_path):
         assert f"cache node 2: http://127.0.0.2:{base + 2}\n" in output
         assert "127.0.0.2" not in (directory / "env").read_text()
         assert run("holdfast cache set 2 --max-staleness 1m") == (
-            f"node 2: http://127.0.0.2:{base + 2}, networks 127.0.0.0/8, max staleness 60s, forwarding off\n")
+            f"node 2: http://127.0.0.2:{base + 2}, networks 127.0.0.0/8, max staleness 1m, forwarding off\n")
+        assert "--url" in run("! holdfast node add --roles cache --host lisbon.org 2>&1")
+        assert "its own host" in run("! holdfast cache set 2 --url http://127.0.0.1:1 2>&1")
 
         content = os.urandom(1 << 20)
         (tmp_path / "file").write_bytes(content)
@@ -49,5 +51,6 @@ def test_an_operator_adds_configures_purges_and_removes_a_cache_node(tmp_path):
         assert "cache 2" not in run(
             "for _ in $(seq 50); do holdfast cache status | grep -q 'cache 2' || break; sleep 0.2; done; "
             "holdfast cache status")
+        assert "nodes 1 are ready" in run(f"cluster/up --dir {directory} --no-demo")
     finally:
         subprocess.run([ROOT / "cluster/down", "--dir", directory], env=env, timeout=120)
