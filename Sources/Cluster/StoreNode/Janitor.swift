@@ -269,7 +269,7 @@ package final class Janitor: Sendable {
         }
         let (cluster, deadline) = (self.cluster, self.deadline)
         return await withTaskGroup(of: NodeID?.self) { group in
-            for holder in holders {
+            for holder in holders.sorted() {
                 group.addTask {
                     await cluster.storeStatus(of: holder, by: deadline) == nil ? nil : holder
                 }
