@@ -8,7 +8,7 @@ import Synchronization
 final class WarmingBudget: Sendable {
     private struct Run {
         /// A hash of each file that is counted in `sizeBytes`.
-        var files: Set<Int> = []
+        var files: Set<UInt64> = []
         var sizeBytes: UInt64 = 0
         var activeRequests = 0
         var lastRequest: Instant
@@ -54,7 +54,7 @@ final class WarmingBudget: Sendable {
     func begin(
         _ name: String, sizeBytes: UInt64, client: String, capacityBytes: UInt64, at now: Instant
     ) -> Bool {
-        let file = "\(name) \(sizeBytes)".hashValue
+        let file = StableHash.of("\(name) \(sizeBytes)".utf8)
         return self.runs.withLock { runs in
             runs = runs.filter {
                 $0.value.activeRequests > 0 || now - $0.value.lastRequest < Self.maxPause
