@@ -9,8 +9,8 @@ import {element, icon} from "../core/dom.js";
 import {hasThumbnail, iconOf} from "./file-types.js";
 
 /** With HTTP/1.1, browsers open six connections per host, and other requests to an edge need most of them. */
-const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopProtocol === "h2" ? 8 : 2;
-const maxLoadsFromCacheNode = 8;
+const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopProtocol === "h2" ? 32 : 2;
+const maxLoadsFromCacheNode = 32;
 /** Skips rows that the user scrolls past. */
 const debounceMilliseconds = 120;
 
