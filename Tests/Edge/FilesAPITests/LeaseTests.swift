@@ -225,8 +225,12 @@ extension APIClient {
             let hits = (0..<3_000).map {
                 FeedRequest.Hit(lease: lease.id, address: "192.0.\($0 >> 8).\($0 & 255)", count: 1)
             }
-            let flood = FeedRequest(position: FeedPosition(), hits: hits)
-            _ = try await ben.send(as: cache, .post, CachePath.feed, flood.encoded)
+            // With the lease's own read, the first part uses up the entries that name a client.
+            for part in [hits[..<999], hits[999...]] {
+                let flood = FeedRequest(position: FeedPosition(), hits: Array(part))
+                _ = try await ben.send(as: cache, .post, CachePath.feed, flood.encoded)
+                try await ben.wait(.milliseconds(100))
+            }
             try await ben.get("content/ben/a")
             try await ben.wait(.seconds(11))
             let entries = try await ben.get("audit?drive=ben").rows("entries", "action", "address")
