@@ -56,3 +56,17 @@ def test_what_a_cache_node_has_altered_comes_from_an_edge(cluster, admin):
                                    and "/thumbnail" not in request.url):
         download = admin.download(admin.menu_item("photo.png", "Download"))
     assert download.path().read_bytes() == PHOTO
+
+
+@pytest.mark.parametrize("is_reachable", [True, False])
+def test_a_link_page_downloads_from_the_cache_node_only_if_that_works(cluster, browser, is_reachable):
+    user = cluster.add_user()
+    file = user.send("PUT", f"content/{user.name}/photo.png", PHOTO, status=201)
+    link = user.send("POST", f"files/{file['id']}/links", {}, status=201)
+    routes = {} if is_reachable else {f"{cluster.cache_url}/**": lambda route: route.abort()}
+    visitor = Visitor(browser, link["url"], routes=routes)
+    with visitor.context:
+        visitor.page.wait_for_load_state("networkidle")
+        download = visitor.download(visitor.link("Download"))
+        assert download.url.startswith(cluster.cache_url if is_reachable else cluster.url())
+        assert download.path().read_bytes() == PHOTO
