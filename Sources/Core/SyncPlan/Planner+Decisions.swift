@@ -189,7 +189,11 @@ extension Planner {
         }
         guard theirs.hash != nil else { return .run(.hash(.remote)) }
         guard self.context.isWritable else { return .run(.download(keepsLocal: true)) }
-        if theirs == synced.content { return .run(.upload) }
+        // An upload may have been applied unnoticed, and then been undone by another user.
+        let mayBeApplied = entry.sent.contains {
+            $0.content != nil && $0.baseVersion != entry.remoteStamp?.version
+        }
+        if theirs == synced.content, !mayBeApplied { return .run(.upload) }
         if entry.mayBeDownloaded || entry.sent.contains(where: { $0.content != nil }) {
             return .run(.checkHistory)
         }

@@ -114,6 +114,17 @@ struct PlannerTests {
         #expect(world.server.items.values.count { $0.value == 3 || $0.value == 4 } == 2)
     }
 
+    @Test func `an upload that a crash kept from being recorded is not repeated`() throws {
+        let world = try self.world()
+        world.edit(world.devices[0], "write f 3")
+        for _ in 0..<5 where !world.server.items.values.contains(where: { $0.value == 3 }) {
+            try world.turn(world.devices[0])
+        }
+        try world.devices[0].restart()
+        world.edit(nil, "write f 1")
+        #expect(try self.result(world) == "a/ a/x=2 b/ f=1")
+    }
+
     @Test func `a conflict copy that replaces its original survives another conflict`() throws {
         let world = try self.world()
         let (ann, bob) = (world.devices[0], world.devices[1])
