@@ -762,8 +762,8 @@ paths:
                   nullable: true
                   default: true
                   description: >
-                    Whether the URLs end with this session. Otherwise they last until they expire or your password
-                    changes, which app passwords and scoped sessions can't request
+                    Whether signing out revokes the URLs. If false, they are valid until they expire or your password
+                    changes. App passwords and scoped sessions can't set it to false
                 files:
                   type: array
                   minItems: 1
