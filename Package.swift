@@ -37,7 +37,8 @@ func module(_ path: String, _ imports: String = "") -> Target {
 func program(_ path: String, _ imports: String) -> Target {
     .executableTarget(
         name: name(path), dependencies: targets(imports), path: path,
-        swiftSettings: path.hasSuffix("-bench") ? swiftSettings : unoptimized)
+        swiftSettings: path.hasSuffix("-bench") ? swiftSettings : unoptimized,
+        plugins: name(path) == "holdfast" ? [.plugin(name: "RecordCommit")] : [])
 }
 
 func tests(_ path: String, _ imports: String, data: [String] = []) -> Target {
@@ -71,6 +72,10 @@ let all: [Target] = [
     shim("CRocksDBShim", "CRocksDB", links: ["rocksdb", "stdc++"]),
     shim("COpenSSLShim", "COpenSSL", links: ["ssl", "crypto"]),
     shim("CZstdShim", "CZstd", links: ["zstd"]),
+
+    .plugin(
+        name: "RecordCommit", capability: .buildTool(), path: "ops/packaging/RecordCommit",
+        exclude: ["record-commit"]),
 
     // The target's path includes `app`, so that SwiftPM notices when files are added or removed.
     .target(

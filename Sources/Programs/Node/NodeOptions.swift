@@ -13,6 +13,8 @@ import Telemetry
 package struct NodeOptions: Sendable {
     package var identityDirectory: String
     package var dataDirectory: String
+    /// The commit from which the program was built. Only the `holdfast` module knows it.
+    package var commit = "unknown"
     /// The number of event loops. With five nodes on two processors, two loops per node instead of
     /// one store and read large objects 10 % faster, and serve them from memory 40 % faster.
     package var threadCount = 2

@@ -19,7 +19,8 @@ enum Holdfast {
         if words == ["thumbnail"] { holdfast_thumbnail_process() }
         guard let name = words.popFirst() else { Self.exit(usage: "missing command") }
         if ["version", "--version"].contains(name) {
-            Self.exit(help: "holdfast \(StatusDocument.version)\n")
+            // The RecordCommit plugin generates `buildCommit`.
+            Self.exit(help: "holdfast \(StatusDocument.version) (commit \(buildCommit))\n")
         }
         if ["help", "--help", "-h"].contains(name) {
             guard let topic = words.first else { Self.exit(help: Self.help) }
