@@ -201,6 +201,12 @@ let all: [Target] = [
         """),
 
     module(
+        "Sources/Client/Backup",
+        """
+        Catalog ChunkProtocol ClusterClient Compression Cryptography IORuntime OrderedStorage
+        Primitives Wire
+        """),
+    module(
         "Sources/Client/FileClient",
         """
         Compression Cryptography Delta Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing

@@ -46,6 +46,7 @@ package final class ClusterClient: Sendable {
         var lastRefresh: Instant?
         var nodes: [NodeRecord] = []
         var nodesVersion: UInt64 = 0
+        var backup: BackupStatus?
         /// The latest report of each edge and cache node, which only edges receive.
         var cacheReports: [NodeID: (report: CacheReport, received: Instant)] = [:]
         var nodesChanged: (@Sendable ([NodeRecord]) -> Void)?
@@ -110,6 +111,9 @@ package final class ClusterClient: Sendable {
 
     /// The node records as of the last refresh. Empty before the first.
     package var nodes: [NodeRecord] { self.state.withLock { $0.nodes } }
+
+    /// The last backup as of the last refresh, or `nil` if there has been none.
+    package var backupStatus: BackupStatus? { self.state.withLock { $0.backup } }
 
     /// Calls `act` whenever a node joins, leaves or changes state. Call this once, before `start`.
     package func onNodesChange(_ act: @escaping @Sendable ([NodeRecord]) -> Void) {
@@ -229,6 +233,9 @@ package final class ClusterClient: Sendable {
             if let table = tables.groupTable, table.version > state.groupTable?.version ?? 0 {
                 state.groupTable = table
                 state.allSlots = table.tally
+            }
+            if let backup = tables.backup, backup.time >= state.backup?.time ?? backup.time {
+                state.backup = backup
             }
             let nodesAreNewer = tables.nodes.map { $0.version > state.nodesVersion } ?? false
             if let nodes = tables.nodes, nodesAreNewer {

@@ -20,6 +20,7 @@ package enum CatalogKeys {
         case repairLedger = 0x0b
         case node = 0x10
         case linkKey = 0x11
+        case backupStatus = 0x15
         case session = 0x20
         case sessionAge = 0x21
         case result = 0x22

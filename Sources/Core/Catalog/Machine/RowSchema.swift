@@ -45,6 +45,7 @@ package enum RowSchema {
         case .repairLedger: RepairLedger.self
         case .node: NodeRecord.self
         case .linkKey: LinkKey.self
+        case .backupStatus: BackupStatus.self
         case .session: Session.self
         case .result: StoredResult.self
         case .slot: SlotOwnership.self

@@ -17,7 +17,7 @@ package struct TableVersions: Equatable, Sendable {
 }
 
 /// A consistent snapshot of the tables that every node caches. A table is `nil` if the requester's
-/// copy is current, so an answer without changes takes five bytes.
+/// copy is current, so an answer without changes takes a few bytes.
 package struct ClusterTables: Equatable, Sendable {
     package struct Nodes: Equatable, Sendable {
         package let version: UInt64
@@ -33,8 +33,14 @@ package struct ClusterTables: Equatable, Sendable {
     package let layout: Layout?
     package let groupTable: GroupTable?
     package let nodes: Nodes?
+    /// The last backup, or `nil` if there has been none. It is small, and in every answer.
+    package let backup: BackupStatus?
 
-    package init(layout: Layout? = nil, groupTable: GroupTable? = nil, nodes: Nodes? = nil) {
+    package init(
+        layout: Layout? = nil, groupTable: GroupTable? = nil, nodes: Nodes? = nil,
+        backup: BackupStatus? = nil
+    ) {
+        self.backup = backup
         self.layout = layout
         self.groupTable = groupTable
         self.nodes = nodes
@@ -63,6 +69,7 @@ extension ClusterTables: WireMessage {
         writer.writeOptionalMessage(self.layout)
         writer.writeOptionalMessage(self.groupTable)
         writer.writeOptionalMessage(self.nodes)
+        writer.writeOptionalMessage(self.backup)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -70,7 +77,7 @@ extension ClusterTables: WireMessage {
         self.init(
             layout: try reader.readOptionalMessage(),
             groupTable: try reader.readOptionalMessage(),
-            nodes: try reader.readOptionalMessage())
+            nodes: try reader.readOptionalMessage(), backup: try reader.readOptionalMessage())
     }
 }
 

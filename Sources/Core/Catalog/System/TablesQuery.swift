@@ -28,7 +28,8 @@ package struct TablesQuery: Query {
                 layout: layout.version > self.known.layout ? layout : nil,
                 groupTable: table.version > self.known.groupTable ? table : nil,
                 nodes: version > self.known.nodes
-                    ? ClusterTables.Nodes(version: version, records: try view.nodes()) : nil))
+                    ? ClusterTables.Nodes(version: version, records: try view.nodes()) : nil,
+                backup: try view.backupStatus()))
     }
 }
 

@@ -1,0 +1,90 @@
+// Backup copies a cluster's rows and chunks to a repository, and reads them back. It knows no kind
+// of row but the chunk's, so it cannot miss a new feature. `Design/backup.md` has the format.
+//
+// A `Repository` is the history of one cluster, on a `RepositoryStorage`. Each `BackupRecord` in it
+// is written by `BackupRun`, read through a `BackupReader`, checked by `BackupVerification` and
+// deleted by `RepositoryPrune`.
+
+import Catalog
+import Cryptography
+import Primitives
+import Wire
+
+/// One complete backup. Its file is written last, so everything that it refers to is durable.
+package struct BackupRecord: Sendable {
+    /// The state of one group at one log index.
+    package struct Group: Equatable, Sendable {
+        package let id: GroupID
+        /// The log index and log time of the rows.
+        package let applied: AppliedPosition
+        /// The slots that the group owned, in order. Ignore its rows of other slots, which belong
+        /// to a move in progress.
+        package let slots: [SlotRange]
+        /// The `PageList` of each family, in the order of `CatalogFamilies.all`.
+        let pageLists: [BlobID]
+    }
+
+    /// When the backup began, by the cluster's clock. It has every write acknowledged before.
+    package let time: Timestamp
+    /// The keys that wrap the secrets in the rows.
+    package let masterKeys: MasterKeyRing
+    /// All groups in ascending order, starting with group 0. Each slot is in exactly one.
+    package let groups: [Group]
+    /// The size of all rows and chunks, including those that earlier backups have too.
+    package let sizeBytes: UInt64
+
+    /// The time in the form `20261227T103920.123Z`, which sorts in order of time.
+    package var name: String {
+        func digits(_ number: Int, _ count: Int = 2) -> String {
+            String(repeating: "0", count: max(0, count - "\(number)".utf8.count)) + "\(number)"
+        }
+        let time = CalendarTime(self.time)
+        return digits(time.year, 4) + digits(time.month) + digits(time.day) + "T"
+            + digits(time.hour) + digits(time.minute) + digits(time.second) + "."
+            + digits(time.millisecond, 3) + "Z"
+    }
+}
+
+extension BackupRecord: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.time.milliseconds)
+        writer.writeString(self.masterKeys.text)
+        writer.writeArray(self.groups) { $1.encode(into: &$0) }
+        writer.write(self.sizeBytes)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.time = Timestamp(milliseconds: try reader.read())
+        let text = try reader.readString(field: "master keys", limit: 4096)
+        do { self.masterKeys = try MasterKeyRing(text: text) } catch {
+            throw .invalid(field: "master keys", offset: reader.offset)
+        }
+        self.groups = try reader.readAll("groups")
+        self.sizeBytes = try reader.read()
+    }
+}
+
+extension BackupRecord.Group: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.id.rawValue)
+        self.applied.encode(into: &writer)
+        writer.writeArray(self.slots) { $1.encode(into: &$0) }
+        writer.writeArray(self.pageLists) { $1.encode(into: &$0) }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.id = GroupID(try reader.read(UInt32.self))
+        self.applied = try AppliedPosition(from: &reader)
+        self.slots = try reader.readAll("slots")
+        self.pageLists = try reader.readAll("page lists")
+    }
+}
+
+extension ByteReader {
+    /// Reads an array that only the size of the input bounds.
+    mutating func readAll<Element: WireMessage>(_ field: String) throws(FormatError) -> [Element] {
+        try self.readArray(field: field, limit: self.remaining) { reader throws(FormatError) in
+            try Element(from: &reader)
+        }
+    }
+}

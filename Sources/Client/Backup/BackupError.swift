@@ -1,0 +1,56 @@
+import ClusterClient
+import Primitives
+
+/// Why a backup could not be created, read or deleted.
+package enum BackupError: Error, Equatable, Sendable {
+    /// The directory or the S3 endpoint failed.
+    case storage(String)
+    /// A file of the repository doesn't exist.
+    case notFound(path: String)
+    /// Something in the repository is absent, fails authentication or cannot be decoded.
+    case damaged(String)
+    case noRepository(location: String)
+    /// The location has the repositories of several clusters that the master keys open.
+    case severalRepositories(location: String, clusters: [String])
+    /// The repository opens only with one of these master keys.
+    case wrongMasterKeys(needed: [String])
+    /// The cluster has secrets under a key that the key ring lacks.
+    case masterKeyMissing(MasterKeyID)
+    /// There is no backup of this name, or none at all if it is `nil`.
+    case noBackup(name: String?)
+    case cluster(ClusterError)
+    /// Another process holds the lease.
+    case busy
+    case leaseLost
+    /// No store supplied an intact copy of this many chunks.
+    case unreadableChunks(count: Int, first: ChunkName)
+}
+
+extension BackupError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .storage(let reason): reason
+        case .notFound(let path): "\(path) does not exist"
+        case .damaged(let what): "the repository is damaged: \(what)"
+        case .noRepository(let location): "there are no backups in \(location)"
+        case .severalRepositories(let location, let clusters):
+            "\(location) has backups of several clusters; append one of these to it: "
+                + clusters.map { "/" + $0 }.joined(separator: ", ")
+        case .wrongMasterKeys(let needed):
+            "these master keys do not open the repository; pass --master-keys with a file that has "
+                + "key " + needed.joined(separator: " or ")
+        case .masterKeyMissing(let id):
+            "the cluster uses master key \(id), which is not in the key file; pass --master-keys "
+                + "with a meta node's master.keys"
+        case .noBackup(let name?): "there is no backup \(name); see 'holdfast backup list'"
+        case .noBackup(nil): "the repository has no complete backup"
+        case .cluster(let error): "\(error)"
+        case .busy:
+            "another backup or prune is running; if it was killed, try again in two minutes"
+        case .leaseLost: "the backup lease could not be renewed; check 'holdfast status', and retry"
+        case .unreadableChunks(let count, let first):
+            "no store has an intact copy of \(count) chunk(s), such as \(first); check "
+                + "'holdfast status', and retry"
+        }
+    }
+}

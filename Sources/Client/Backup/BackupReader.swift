@@ -1,0 +1,65 @@
+import ChunkProtocol
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Reads the rows and chunks of one backup. Several tasks may use it at once.
+///
+/// Calls throw `BackupError.damaged` if something is missing or not authentic, and `.storage` if
+/// the storage fails.
+package struct BackupReader: Sendable {
+    package let backup: BackupRecord
+    let blobs: BlobIndex
+
+    /// Returns a cursor over a group's rows in one of the `CatalogFamilies`.
+    package func rows(
+        of group: BackupRecord.Group, in family: Family, _ range: KeyRange = .all
+    ) async throws(BackupError) -> RowCursor {
+        let pages = try await self.blobs.pages(of: group, in: family)
+        let first = pages.lastIndex { !range.start.lexicographicallyPrecedes($0.firstKey) } ?? 0
+        let wanted = pages[first...].prefix { page in
+            range.end.map { page.firstKey.lexicographicallyPrecedes($0) } ?? true
+        }
+        return RowCursor(blobs: self.blobs, range: range, pages: wanted)
+    }
+
+    /// Returns a chunk as the stores had it. The backup has the chunks whose rows are `referenced`.
+    package func chunk(_ name: ChunkName) async throws(BackupError) -> SealedChunk {
+        try await self.blobs.read(BlobID(name))
+    }
+}
+
+/// Reads rows in key order, a page at a time.
+package struct RowCursor: Sendable {
+    let blobs: BlobIndex
+    let range: KeyRange
+    var pages: ArraySlice<Page>
+
+    /// Returns the next rows, at most about 2 MiB and possibly none, or `nil` at the end. After an
+    /// error, the next call continues with the following page.
+    package mutating func next() async throws(BackupError) -> [KeyValue]? {
+        guard let page = self.pages.popFirst() else { return nil }
+        return try await self.blobs.rows(of: page).filter { self.range.contains($0.key) }
+    }
+}
+
+/// A chunk's encrypted frames.
+package struct SealedChunk: Equatable, Sendable {
+    package let frames: [SealedFrame]
+    /// The frames, concatenated.
+    package let bytes: [UInt8]
+}
+
+extension SealedChunk: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeArray(self.frames) { $1.encode(into: &$0) }
+        writer.writeRaw(self.bytes)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.frames = try reader.readArray(field: "frames", limit: SegmentFormat.maxFrames) {
+            reader throws(FormatError) in try SealedFrame(from: &reader)
+        }
+        self.bytes = Array(try reader.readRaw(self.frames.sealedBytes))
+    }
+}

@@ -1,0 +1,119 @@
+import Compression
+import IORuntime
+import Primitives
+import Wire
+
+/// The location of every blob in a repository, from the headers of its packs. It takes 50 to 100
+/// bytes of memory per blob.
+///
+/// There are no index files that could disagree with the packs: once a damaged pack is deleted, its
+/// blobs are absent, and the next backup stores them again.
+struct BlobIndex: Sendable {
+    struct Location: Equatable, Sendable {
+        /// The position in `packs`.
+        let pack: UInt32
+        let offset: UInt32
+        let sealedBytes: UInt32
+    }
+
+    private static let concurrentReads = 16
+
+    let repository: Repository
+    /// The paths of the packs whose headers are intact.
+    private(set) var packs: [String] = []
+    /// The total size of the blobs in each of `packs`.
+    private(set) var packBytes: [Int] = []
+    private(set) var damagedPacks: [String] = []
+    private(set) var locations: [BlobID: Location] = [:]
+
+    init(of repository: Repository) async throws(BackupError) {
+        self.repository = repository
+        let paths = try await repository.list(RepositoryFormat.packs)
+            .map { "\(RepositoryFormat.packs)/\($0)" }.filter { Self.headerBytes(of: $0) != nil }
+        for batch in paths.batches(of: Self.concurrentReads) {
+            let headers = await batch.concurrentResults { path throws(BackupError) in
+                try await Self.header(of: path, in: repository)
+            }
+            for (path, header) in zip(batch, headers) {
+                switch header {
+                case .success(let entries): self.add(entries, in: path)
+                case .failure(.damaged): self.damagedPacks.append(path)
+                case .failure(.notFound): continue  // A prune has just deleted it.
+                case .failure(let error): throw error
+                }
+            }
+        }
+    }
+
+    /// Returns the size of a pack's header, or `nil` if the file is not a pack.
+    static func headerBytes(of path: String) -> Int? {
+        guard let dash = path.lastByteIndex(of: "-"),
+            let size = Int(path[dash...].dropFirst()),
+            (1...RepositoryFormat.maxBlobBytes).contains(size)
+        else { return nil }
+        return size
+    }
+
+    static func header(
+        of path: String, in repository: Repository
+    ) async throws(BackupError) -> [PackEntry] {
+        let header: Listed<PackEntry> = try await repository.readSealed(
+            path, sizeBytes: Self.headerBytes(of: path) ?? 0)
+        return header.elements
+    }
+
+    private mutating func add(_ entries: [PackEntry], in path: String) {
+        let start = UInt32(Self.headerBytes(of: path) ?? 0)
+        var offset = start
+        for entry in entries {
+            self.locations[entry.id] = Location(
+                pack: UInt32(self.packs.count), offset: offset, sealedBytes: entry.sealedBytes)
+            offset += entry.sealedBytes
+        }
+        self.packs.append(path)
+        self.packBytes.append(Int(offset - start))
+    }
+
+    func contains(_ id: BlobID) -> Bool { self.locations[id] != nil }
+
+    /// Reads, authenticates and decodes a blob.
+    func read<Message: WireMessage>(
+        _ id: BlobID, as type: Message.Type = Message.self
+    ) async throws(BackupError) -> Message {
+        let content = try await self.content(of: id)
+        do { return try Message(decoding: content) } catch { throw .damaged("\(id): \(error)") }
+    }
+
+    func content(of id: BlobID) async throws(BackupError) -> [UInt8] {
+        guard let location = self.locations[id] else { throw .damaged("\(id) is missing") }
+        let (path, start) = (self.packs[Int(location.pack)], Int(location.offset))
+        let sealed = try await self.repository.read(path, start..<start + Int(location.sealedBytes))
+        let key = self.repository.key
+        let content = await self.repository.environment.blocking(.compute) {
+            RepositoryFormat.open(sealed, as: id.encoded, key: key).flatMap {
+                id.isChunk ? $0 : Self.decompress($0)
+            }
+        }
+        guard let content else { throw .damaged("\(id) in \(path) is corrupt") }
+        return content
+    }
+
+    /// Returns metadata as it is stored: its size, then a zstd frame.
+    static func compress(_ content: [UInt8]) -> [UInt8] {
+        var writer = ByteWriter()
+        writer.write(UInt32(content.count))
+        writer.writeRaw(Zstd.compress(content[...], level: 3))
+        return writer.bytes
+    }
+
+    private static func decompress(_ stored: [UInt8]) -> [UInt8]? {
+        var reader = ByteReader(stored)
+        guard let size = try? reader.read(UInt32.self), size <= RepositoryFormat.maxBlobBytes
+        else { return nil }
+        var content = [UInt8](repeating: 0, count: Int(size))
+        let isWhole = reader.readRest().withUnsafeBytes { frame in
+            content.withUnsafeMutableBytes { Zstd.decompress(frame, into: $0) }
+        }
+        return isWhole ? content : nil
+    }
+}

@@ -1,0 +1,101 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Consecutive rows of one family, stored as layers of changes. The first layer has all rows that
+/// the page had then, and each later backup adds one if rows have changed.
+///
+/// Changes are scattered, so storing changed pages whole would store most pages every time.
+struct Page: Equatable, Sendable {
+    /// The key of the first row.
+    let firstKey: [UInt8]
+    /// A keyed hash of the rows, by which the next backup recognizes them without reading them.
+    let digest: BlobID
+    /// The blobs of `RowChange`s, oldest first.
+    let layers: [BlobID]
+    /// The total size of the layers before compression.
+    let layerBytes: UInt32
+}
+
+/// A row that a layer sets, or deletes if `value` is `nil`.
+struct RowChange: Equatable, Sendable {
+    let key: [UInt8]
+    let value: [UInt8]?
+
+    /// Returns the changes that turn `old` into `new`. All three are in key order.
+    static func between(_ old: [KeyValue], and new: [KeyValue]) -> [RowChange] {
+        var changes: [RowChange] = []
+        var rest = old[...]
+        for row in new {
+            while let gone = rest.first, gone.key.lexicographicallyPrecedes(row.key) {
+                changes.append(RowChange(key: gone.key, value: nil))
+                rest.removeFirst()
+            }
+            if rest.first != row { changes.append(RowChange(key: row.key, value: row.value)) }
+            if rest.first?.key == row.key { rest.removeFirst() }
+        }
+        return changes + rest.map { RowChange(key: $0.key, value: nil) }
+    }
+
+    /// Returns `old` with the changes applied. All three are in key order.
+    static func apply(_ changes: [RowChange], to old: [KeyValue]) -> [KeyValue] {
+        var rows: [KeyValue] = []
+        var rest = old[...]
+        for change in changes {
+            while let kept = rest.first, kept.key.lexicographicallyPrecedes(change.key) {
+                rows.append(rest.removeFirst())
+            }
+            if rest.first?.key == change.key { rest.removeFirst() }
+            if let value = change.value { rows.append(KeyValue(key: change.key, value: value)) }
+        }
+        return rows + rest
+    }
+}
+
+extension BlobIndex {
+    /// Reads the pages of one family of a group, in key order.
+    func pages(of group: BackupRecord.Group, in family: Family) async throws(BackupError) -> [Page]
+    {
+        guard family.index < group.pageLists.count else { return [] }
+        return try await self.read(group.pageLists[family.index], as: Listed<Page>.self).elements
+    }
+
+    func rows(of page: Page) async throws(BackupError) -> [KeyValue] {
+        let layers = await page.layers.concurrentResults { id throws(BackupError) in
+            try await self.read(id, as: Listed<RowChange>.self).elements
+        }
+        var rows: [KeyValue] = []
+        for layer in layers { rows = RowChange.apply(try layer.get(), to: rows) }
+        return rows
+    }
+}
+
+extension Page: WireMessage {
+    func encode(into writer: inout ByteWriter) {
+        writer.writeBytes(self.firstKey)
+        self.digest.encode(into: &writer)
+        writer.writeArray(self.layers) { $1.encode(into: &$0) }
+        writer.write(self.layerBytes)
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        self.firstKey = Array(try reader.readBytes(field: "key", limit: reader.remaining))
+        self.digest = try BlobID(from: &reader)
+        self.layers = try reader.readAll("layers")
+        self.layerBytes = try reader.read()
+    }
+}
+
+extension RowChange: WireMessage {
+    func encode(into writer: inout ByteWriter) {
+        writer.writeBytes(self.key)
+        writer.writeOptional(self.value) { $0.writeBytes($1) }
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        self.key = Array(try reader.readBytes(field: "key", limit: reader.remaining))
+        self.value = try reader.readOptional { reader throws(FormatError) in
+            Array(try reader.readBytes(field: "value", limit: reader.remaining))
+        }
+    }
+}

@@ -1,0 +1,113 @@
+import Cryptography
+import Primitives
+import Wire
+
+/// The files of a repository, format 1. Integers are little-endian.
+///
+///     keys/<master key ID>          the repository's key, in a `MasterKey` envelope
+///     packs/<random>-<header size>  a sealed header that lists the blobs, then the sealed blobs
+///     backups/<time>                a sealed `BackupRecord`
+///
+/// *Sealed* bytes are the version (1), a random nonce, the ciphertext and the tag of AES-256-GCM.
+/// Their key is derived from the repository's key and their path or `BlobID`, so they don't open
+/// under another name.
+enum RepositoryFormat {
+    static let keys = "keys"
+    static let packs = "packs"
+    static let backups = "backups"
+
+    /// The maximum size of a blob or of a backup's file, before compression.
+    static let maxBlobBytes = 256 << 20
+
+    private static let version: UInt8 = 1
+    private static let headBytes = 1 + AES256GCM.nonceSizeBytes
+    static let overheadBytes = Self.headBytes + AES256GCM.tagSizeBytes
+
+    static func seal(_ plain: [UInt8], as name: [UInt8], key: SymmetricKey, nonce: [UInt8])
+        -> [UInt8]
+    {
+        [Self.version] + nonce + AES256GCM.seal(plain, key: key.derived(for: name), nonce: nonce)
+    }
+
+    /// Returns `nil` unless the bytes were sealed under this name and key.
+    static func open(_ sealed: [UInt8], as name: [UInt8], key: SymmetricKey) -> [UInt8]? {
+        guard sealed.count >= Self.overheadBytes, sealed[0] == Self.version else { return nil }
+        return AES256GCM.open(
+            sealed[Self.headBytes...], key: key.derived(for: name),
+            nonce: Array(sealed[1..<Self.headBytes]))
+    }
+}
+
+/// Identifies a blob: a chunk by its name, and metadata by a keyed hash of its content.
+struct BlobID: Hashable, Sendable, CustomStringConvertible {
+    static let encodedBytes = 17
+
+    private let high: UInt64
+    private let low: UInt64
+    let isChunk: Bool
+
+    init(_ chunk: ChunkName) {
+        (self.high, self.low, self.isChunk) = (chunk.incarnation, chunk.counter, true)
+    }
+
+    init(hashing content: [UInt8], key: SymmetricKey) {
+        let hash = HMACSHA256.authenticate(content, key: key.derived(for: Array("id".utf8)).bytes)
+        self.high = hash[0..<8].reduce(0) { $0 << 8 | UInt64($1) }
+        self.low = hash[8..<16].reduce(0) { $0 << 8 | UInt64($1) }
+        self.isChunk = false
+    }
+
+    var description: String {
+        (self.isChunk ? "chunk " : "page ")
+            + "\(ChunkName(incarnation: self.high, counter: self.low))"
+    }
+}
+
+extension BlobID: WireMessage {
+    func encode(into writer: inout ByteWriter) {
+        writer.write(self.isChunk)
+        writer.write(self.high)
+        writer.write(self.low)
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        self.isChunk = try reader.readBool()
+        self.high = try reader.read()
+        self.low = try reader.read()
+    }
+}
+
+/// A blob's line in the header of its pack. Blobs follow the header in the same order.
+struct PackEntry: Sendable {
+    static let encodedBytes = BlobID.encodedBytes + 4
+
+    let id: BlobID
+    let sealedBytes: UInt32
+}
+
+extension PackEntry: WireMessage {
+    func encode(into writer: inout ByteWriter) {
+        self.id.encode(into: &writer)
+        writer.write(self.sealedBytes)
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        self.id = try BlobID(from: &reader)
+        self.sealedBytes = try reader.read()
+    }
+}
+
+/// An array as a message of its own: a pack's header, a page's layer or a list of pages.
+struct Listed<Element: WireMessage>: WireMessage {
+    let elements: [Element]
+
+    init(_ elements: [Element]) { self.elements = elements }
+
+    func encode(into writer: inout ByteWriter) {
+        writer.writeArray(self.elements) { $1.encode(into: &$0) }
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        self.elements = try reader.readAll("elements")
+    }
+}
