@@ -983,6 +983,27 @@ paths:
       responses:
         "204": {description: The lock is released}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/fences/{writer}:
+    post:
+      summary: Cancel a client's unanswered requests to a drive
+      description: >
+        A request that got no response can still take effect later. To rule that out, send the latest token with every
+        change, in the header `Holdfast-Fencing-Token`. Once this operation has returned, the item's drive rejects
+        changes with the writer's earlier tokens with 409 `fenced`, so the change feed shows what became of them.
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+        - name: writer
+          in: path
+          required: true
+          schema: {type: string, pattern: "^[0-9]{1,20}$"}
+          description: A random 64-bit number that the client keeps across restarts
+      responses:
+        "200":
+          description: The new token
+          content:
+            application/json:
+              schema: {type: object, required: [token], properties: {token: {type: string}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/grants:
     parameters:
       - {$ref: "#/components/parameters/id"}

@@ -22,6 +22,7 @@ extension Engine {
             wakeAt = self.schedule.isOutdated ? self.now : min(wakeAt, self.now + Self.rescanDelay)
             isWorking = true
         }
+        if !self.folder.stranded.isEmpty { wakeAt = min(wakeAt, self.now + Self.releaseDelay) }
         self.schedule.isOutdated = false
         if isWorking {
             self.status.state = .syncing
@@ -34,6 +35,8 @@ extension Engine {
 
     /// How soon folders that moved during a scan are scanned again.
     private static let rescanDelay = Duration.milliseconds(20)
+    /// How often the agent tries to put a stranded file back.
+    private static let releaseDelay = Duration.seconds(5)
 
     private func becomeIdle() {
         if self.status.problemCount == 0, self.status.heldDeletions == 0 {
@@ -66,6 +69,9 @@ extension Engine {
             }
         }
         for id in self.schedule.readOnly { self.addProblem(self.path(of: id), .readOnly) }
+        for (name, error) in self.folder.stranded.sorted(by: { $0.key < $1.key }) {
+            self.addProblem("\(StatePath.temporary)/\(name)", error)
+        }
         for (folder, names) in self.scanner.skipped.sorted(by: { $0.key < $1.key }) {
             for (name, (error, _)) in names.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) })
             {

@@ -79,6 +79,11 @@ final class Engine {
             tree.close()
             throw error
         }
+        if self.trees.position.writer == 0 {
+            self.trees.position.writer = setup.environment.randomBytes(8).reduce(0) {
+                $0 << 8 | UInt64($1)
+            }
+        }
         self.setup = setup
         self.scanner = Scanner(
             self.folder, watcher: isContinuous ? tree.watcher(on: setup.loop) : nil)
@@ -99,6 +104,7 @@ final class Engine {
         let known = exchange(&self.trees.position.localIdentity, with: identity)
         if known != identity, known != 0 {
             // The copy may be incomplete, and what it lacks must not count as deleted.
+            self.trees.position.writer = 0
             try self.reset(keepsFolder: true)
             throw .outdatedState(reason: "the folder is a copy of a synced one")
         }
@@ -189,6 +195,7 @@ final class Engine {
         if self.scanner.willScanAll {
             try onFolder { () throws(FileError) in try self.folder.cleanUp() }
         }
+        self.folder.releaseStranded()
         for place in self.folder.unscanned { self.scanner.mark(place) }
         self.folder.unscanned = []
         try onFolder { () throws(FileError) in try self.reloadRules() }

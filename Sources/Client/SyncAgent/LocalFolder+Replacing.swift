@@ -96,9 +96,15 @@ extension LocalFolder {
         try self.tree.rename(download, to: path)
     }
 
-    /// Discards a displaced file, or gives it back. After an error, `cleanUp` tries again.
+    /// Tries again to give back the files for which that has failed.
+    func releaseStranded() {
+        for name in self.stranded.keys.sorted() { self.release(name) }
+    }
+
+    /// Discards a displaced file, or gives it back. After an error it is `stranded`.
     private func release(_ name: String) {
         let path = Self.temporary(name)
+        self.stranded[name] = nil
         // This comes first, or a program could write and close the file between the two checks.
         let isOpen = self.tree.isOpenForWriting(path)
         do throws(FileError) {
@@ -109,7 +115,8 @@ extension LocalFolder {
             if isKnown, !isOpen { return try self.tree.remove(path) }
             try self.giveBack(path, status, of: self.entry(inName: name))
         } catch {
-            self.log(.notice("can't put a changed file back yet: \(error)"))
+            self.stranded[name] = ItemError(
+                code: "stranded", message: "a file with your edits can't be put back: \(error)")
         }
     }
 

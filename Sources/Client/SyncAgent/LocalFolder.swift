@@ -29,6 +29,8 @@ final class LocalFolder {
     var author: (user: String, time: Timestamp)
     /// The places that have changed in a way that the local tree doesn't show yet.
     var unscanned: [Place] = []
+    /// The files in the temporary folder that have edits and couldn't be put back, by their name.
+    var stranded: [String: ItemError] = [:]
     var hasChangedIgnoreFile = false
     private var unflushed: [[UInt8]] = []
 

@@ -21,6 +21,13 @@ struct RemoteFeed {
     private let user: String
     private let remotePath: String
     private let engine: SharedEngine
+    /// Whether the requests of earlier sessions have been fenced.
+    private var hasFenced = false
+
+    private init(_ folder: RemoteFolder, user: String, remotePath: String, _ engine: SharedEngine) {
+        (self.folder, self.cursor) = (folder, engine.position.cursor)
+        (self.user, self.remotePath, self.engine) = (user, remotePath, engine)
+    }
 
     /// Finds the remote folder: by path the first time, and afterwards wherever it has moved.
     static func connect(_ setup: Setup, _ engine: SharedEngine) async throws(SyncError) -> Self {
@@ -39,12 +46,21 @@ struct RemoteFeed {
                 folder = try await RemoteFolder.open(path, createsMissing: true, client: client)
             } catch { throw .remote(error) }
         }
-        return RemoteFeed(
-            folder: folder, cursor: position.cursor, user: user, remotePath: path, engine: engine)
+        return RemoteFeed(folder, user: user, remotePath: path, engine)
     }
 
-    /// Returns the changes since the last call.
+    /// Returns the changes since the last call, which include all that ended requests will ever
+    /// make.
     mutating func pull() async throws(SyncError) -> Pull {
+        if !self.hasFenced || self.folder.needsFence {
+            do throws(FileClientError) {
+                try await self.folder.fence(writer: self.engine.position.writer)
+                self.hasFenced = true
+            } catch {
+                // The feed says why the folder is missing.
+                guard error.isMissing else { throw .remote(error) }
+            }
+        }
         var update = RemoteUpdate()
         var pass = self.cursor.isEmpty ? .expired : try await self.changes(self.cursor, update)
         if pass == .expired {

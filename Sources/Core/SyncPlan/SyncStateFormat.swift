@@ -5,6 +5,8 @@ import Primitives
 package struct SyncPosition: Equatable, Sendable {
     /// Identifies the local folder, so that a copy of it is recognized. It is 0 at first.
     package var localIdentity: UInt64 = 0
+    /// The random number under which the server fences this agent's requests. It is 0 at first.
+    package var writer: UInt64 = 0
     /// The remote folder as the user named it.
     package var remotePath = ""
     /// The user whose view of the folder this is.
@@ -117,6 +119,7 @@ enum SyncStateFormat {
         }
         writer.write(position.number)
         writer.write(position.localIdentity)
+        writer.write(position.writer)
         writer.write(position.digestChecked.milliseconds)
         writer.write(position.wasRevoked)
         writer.writeOptional(position.formerRules) { $0.writeBytes($1.patterns) }
@@ -140,6 +143,7 @@ enum SyncStateFormat {
         header.position.cursor = try reader.readString()
         header.position.number = try reader.read()
         header.position.localIdentity = try reader.read()
+        header.position.writer = try reader.read()
         header.position.digestChecked = Timestamp(milliseconds: try reader.read())
         header.position.wasRevoked = try reader.readBool()
         header.position.formerRules = try reader.readOptional { (reader) throws(FormatError) in

@@ -177,6 +177,17 @@ package struct DriveHandle<Failure: Error> {
         _ = try await self.change(UnlockItem(token, on: path, in: self.name, by: self.subject))
     }
 
+    /// Cancels a client's requests that are still on their way, and returns its new epoch.
+    package func fence(_ writer: UInt64, at path: ItemPath) async throws(Failure) -> UInt64 {
+        let command = FenceWriter(writer, at: path, in: self.name, by: self.subject)
+        do throws(DriveError) {
+            switch try await self.access.submit(command, deadline: self.deadline()) {
+            case .writerFenced(let epoch): return epoch
+            case .noSuchItem: throw .refused(.noSuchItem)
+            }
+        } catch { throw await self.mapError(error) }
+    }
+
     /// Replaces an item's encoded WebDAV properties.
     @discardableResult
     package func setProperties(

@@ -148,7 +148,9 @@ struct FilesRequest {
         get throws(Refusal) {
             if let signedURL { return signedURL.subject }
             guard let signedIn else { throw .notSignedIn }
-            return signedIn.subject(at: self.address)
+            var subject = signedIn.subject(at: self.address)
+            subject.fencingToken = try FenceOperations.token(in: self.exchange.head)
+            return subject
         }
     }
 

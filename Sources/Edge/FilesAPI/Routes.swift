@@ -51,6 +51,7 @@ extension FilesRoute {
         .init(.post, "files/{}/versions/{}/restore", VersionOperations.restore),
         .init(.get, "files/{}/locks", LockOperations.list),
         .init(.delete, "files/{}/locks/{}", LockOperations.delete),
+        .init(.post, "files/{}/fences/{}", FenceOperations.create),
         .init(.post, "folders", FileOperations.createFolder),
         .init(.post, "batch", compressed: true, BatchOperations.run),
         .init(.post, "fetch", FetchOperations.run),

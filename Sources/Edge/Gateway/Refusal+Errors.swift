@@ -39,6 +39,7 @@ extension Refusal {
             case .contentMismatch: (.badRequest, "content-mismatch")
             case .locked: (.locked, "locked")
             case .noSuchLock: (.conflict, "no-such-lock")
+            case .fenced: (.conflict, "fenced")
             case .isOwner: (.conflict, "is-owner")
             case .limitReached: (.conflict, "too-many")
             case .quotaExceeded: (.insufficientStorage, "quota-exceeded")

@@ -197,6 +197,8 @@ enum DriveSamples {
         stale.stamp = FileStamp(item: .root, version: self.revision, modifiedMilliseconds: -5)
         let put = PutFile(file, content, to: path("f/g"), in: drive, by: holder)
         let terms = Lock.Terms(isDeep: true, owner: "Ada")
+        var fenced = Subject(ada)
+        fenced.fencingToken = FencingToken(writer: 7, epoch: 1)
         let requests: [LockItem.Request] = [.new(self.lockToken, terms), .refresh]
         return requests.map {
             AnyCommand(LockItem($0, on: path("f"), in: drive, by: holder, seconds: 60))
@@ -204,6 +206,8 @@ enum DriveSamples {
             AnyCommand(SaveFile(put, if: conditions)), AnyCommand(SaveFile(put, if: stale)),
             AnyCommand(RevokeLocks(of: ada, in: drive, keeping: self.subject.teams)),
             AnyCommand(UnlockItem(self.lockToken, on: path("f"), in: drive, by: ada)),
+            AnyCommand(FenceWriter(7, at: ItemPath(), in: drive, by: ada)),
+            AnyCommand(CreateFolder(path("late"), in: drive, by: fenced)),
         ]
     }
 
@@ -362,6 +366,7 @@ enum DriveSamples {
             LockItem(
                 .new(self.lockToken, Lock.Terms()), on: path("Ä/b"), in: world.drive, by: ada,
                 seconds: 60))
+        try world.send(FenceWriter(7, at: ItemPath(), in: world.drive, by: ada))
         let opened = try world.send(
             OpenFileUpload(
                 FileUpload.Plan(sizeBytes: 9, chunkBytes: 4), to: path("d"), in: world.drive,

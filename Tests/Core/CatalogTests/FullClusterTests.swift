@@ -9,7 +9,7 @@ import Testing
         "SetGrant", "RecordShare", "ConfirmNotice", "HideShare", "ChangeDriveLink",
         "SetMembership", "SetTeamMember", "ChangeUser", "SetPassword", "InviteUser",
         "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseLinkEpoch",
-        "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts",
+        "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "FenceWriter",
     ]
     private static let removingVerbs = [
         "Delete", "Remove", "Revoke", "Purge", "Empty", "Abort", "Expire", "Unlock",

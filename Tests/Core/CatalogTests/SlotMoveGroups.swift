@@ -215,6 +215,7 @@ struct SlotMoveGroups {
             LockItem(
                 .new(DriveSamples.lockToken, Lock.Terms()), on: file, in: world.drive,
                 by: Self.user, seconds: 600))
+        try world.send(FenceWriter(7, at: file, in: world.drive, by: Self.user))
         try world.send(ChargeBucket(photos, sizeBytes: 1, to: Self.user))
         try world.send(CreateTeam(Self.team, wrappedKey: [1], quotaBytes: nil))
         try world.send(SetTwoFactor(DriveSamples.twoFactor, of: Self.user))

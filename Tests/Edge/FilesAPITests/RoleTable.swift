@@ -109,6 +109,7 @@ enum RoleTable {
         Row("GET files/<file>/nested-links", editors),
         Row("GET files/<file>/locks", viewers),
         Row("DELETE files/<file>/locks/<00000000-0000-0000-0000-000000000000>", editors, 409),
+        Row("POST files/<file>/fences/<7>", viewers),
         Row("POST folders", #"{"path": "<new path>"}"#, editors, 201),
         Row("POST batch", #"{"changes": []}"#, signedIn),
         // Each file has its own status.

@@ -31,6 +31,7 @@ final class EdgeClient: Sendable {
     let askForSecret: @Sendable (_ prompt: String) async -> String?
     let line: Line
     let cache: CacheNodeClient
+    let fence = WriteFence()
     private let signer: RequestSigner
     private let environment: any Environment
     let loop: any EventLoop
@@ -173,6 +174,10 @@ final class EdgeClient: Sendable {
         }
         while true {
             let edge = self.edges[attempts.edge]
+            var request = request
+            if request.isFenced, let token = self.fence.token {
+                request.headers.append(("holdfast-fencing-token", token))
+            }
             let outgoing: OutgoingRequest
             do throws(HeaderError) {
                 outgoing = try self.signer.sign(
@@ -209,6 +214,7 @@ final class EdgeClient: Sendable {
         _ attempts: inout EdgeAttempts, after failure: EdgeFailure, _ reason: EdgeRefusal? = nil,
         of request: EdgeRequest
     ) async throws(FileClientError) {
+        if request.isFenced { self.fence.hasUnknownOutcome = true }
         guard !Task.isCancelled else { throw .cancelled }
         let (edge, count) = (attempts.edge, attempts.attemptCount)
         let now = self.loop.now

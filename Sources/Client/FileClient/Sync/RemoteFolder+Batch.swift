@@ -53,12 +53,14 @@ extension RemoteFolder {
         let order = changes.indices.sorted { (changes[$0].rank, $0) < (changes[$1].rank, $1) }
         var request = BatchRequest()
         for index in order { self.add(changes[index], to: &request) }
-        let subject = self.id(self.number)
+        let (subject, fence) = (self.id(self.number), self.client.edges.fence)
+        let token = fence.token
         let files = try await request.send(
             life: self.life, about: subject, through: self.client.edges)
         var results = [Result<RemoteItem?, EdgeRefusal>](
             repeating: .success(nil), count: changes.count)
         for (index, file) in zip(order, files) {
+            if case .failure(let refusal) = file { fence.note(refusal, of: token) }
             results[index] = file.map { $0.flatMap { RemoteItem($0) } }
             guard results[index] != .success(nil) || changes[index].isDeletion else {
                 throw .malformedResponse(subject: subject)

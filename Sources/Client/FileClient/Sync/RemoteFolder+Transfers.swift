@@ -22,7 +22,15 @@ extension RemoteFolder {
             client: self.client, file: file, hashes: hashes, base: base, subject: subject,
             tally: PartTally(progress))
         let members = self.members(destination, idName: "file_id") + Self.members(attributes)
-        let document = try await upload.run(to: members + [.init("life", .text(self.life))])
+        let fence = self.client.edges.fence
+        let token = fence.token
+        let document: JSONValue
+        do throws(FileClientError) {
+            document = try await upload.run(to: members + [.init("life", .text(self.life))])
+        } catch {
+            if case .refused(let refusal, _) = error { fence.note(refusal, of: token) }
+            throw error
+        }
         guard let item = RemoteItem(document), let stored = item.file else {
             throw .malformedResponse(subject: subject)
         }

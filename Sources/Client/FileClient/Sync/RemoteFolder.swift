@@ -98,6 +98,32 @@ package struct RemoteFolder: Sendable {
             || (revoked.contains(where: isInDrive) && !current.contains(where: isInDrive))
     }
 
+    /// Whether a change may still be on its way to the drive although its request has ended.
+    package var needsFence: Bool { self.client.edges.fence.isDue }
+
+    /// Makes the drive refuse all changes that `writer` has sent so far and that it hasn't applied
+    /// yet, including those of earlier processes. The change feed then has the outcome of each.
+    ///
+    /// A client can fence for only one folder. A change that is in progress fails with `fenced`.
+    ///
+    /// - Parameter writer: A random number that the caller keeps across restarts.
+    package func fence(writer: UInt64) async throws(FileClientError) {
+        let (fence, id) = (self.client.edges.fence, self.id(self.number))
+        // A request that fails from now on may have been sent too late for this fence.
+        fence.hasUnknownOutcome = false
+        do throws(FileClientError) {
+            let path = ["files", id, "fences", "\(writer)"]
+            let response = try await self.api.send(.post, path, about: id)
+            guard let token = JSONValue(response.body)?["token"]?.text else {
+                throw self.malformedResponse
+            }
+            fence.token = token
+        } catch {
+            fence.hasUnknownOutcome = true
+            throw error
+        }
+    }
+
     /// Returns a file's current version and up to 1,000 older ones, newest first, each with its
     /// content hash if the server has it.
     package func contentHashes(

@@ -26,6 +26,8 @@ package enum DriveRefusal: UInt8, CaseIterable, Sendable {
     case trashFull = 15
     /// An upload's destination folder was deleted. The upload can be completed with another path.
     case folderGone = 16
+    /// The client has cancelled the request with `FenceWriter`.
+    case fenced = 17
     /// A lock whose token the subject doesn't present forbids the change.
     case locked = 200
     case noSuchLock = 201
@@ -59,6 +61,7 @@ extension DriveRefusal: CustomStringConvertible {
             "There's no space left for deleted files and old versions. Empty the trash or delete "
                 + "old versions"
         case .folderGone: "The destination folder was deleted. Choose a different folder"
+        case .fenced: "This request's fencing token is outdated. Request a new one"
         case .locked:
             "This item, its folder or something in it is locked. Try again later, or ask a "
                 + "manager to unlock it"

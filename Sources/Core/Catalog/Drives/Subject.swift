@@ -14,6 +14,8 @@ package struct Subject: Equatable, Sendable {
     package var origin: RequestOrigin?
     /// The lock tokens that the request presents, at most `CatalogLimits.lockTokensPerRequest`.
     package var lockTokens: [LockToken] = []
+    /// The token with which a sync client lets a later `FenceWriter` cancel the request.
+    package var fencingToken: FencingToken?
 
     package init(_ user: UserName) { self.user = user }
 }
@@ -71,21 +73,22 @@ extension UserName: SubjectConvertible {
 
 /// A plain user is encoded as just the name. The full form starts with an empty name.
 extension Subject: WireMessage {
-    /// Version 2 appends `lockTokens`, and is written only if there are any.
-    private static let formatVersion: UInt8 = 2
+    /// Version 2 appends `lockTokens`, and 3 `fencingToken`. The lowest that suffices is written.
+    private static let formatVersion: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
-        let hasTokens = !self.lockTokens.isEmpty
+        let hasTokens = !self.lockTokens.isEmpty || self.fencingToken != nil
         guard !self.teams.isEmpty || self.scope != nil || self.origin != nil || hasTokens else {
             return writer.write(self.user)
         }
         writer.writeString("")
-        writer.write(hasTokens ? Self.formatVersion : 1)
+        writer.write(self.fencingToken != nil ? Self.formatVersion : hasTokens ? 2 : 1)
         writer.write(self.user)
         writer.writeMessages(self.teams)
         writer.writeOptionalMessage(self.scope)
         writer.writeOptionalMessage(self.origin)
         if hasTokens { writer.writeMessages(self.lockTokens) }
+        if let fencingToken { writer.write(fencingToken) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -105,6 +108,7 @@ extension Subject: WireMessage {
         guard version >= 2 else { return }
         self.lockTokens = try reader.readMessages(
             field: "lock tokens", limit: CatalogLimits.lockTokensPerRequest)
+        if version >= 3 { self.fencingToken = try FencingToken(from: &reader) }
     }
 }
 

@@ -77,6 +77,7 @@ package enum CatalogKeys {
         case historyByAge = 0x68
         case loginApproval = 0x73
         case uploadReceipt = 0x74
+        case fences = 0x75
         case fileByContent = 0x78
         case bucketUsage = 0x7b
         case bucketCharges = 0x7c

@@ -96,6 +96,7 @@ package enum CommandTable {
         CompleteFileUpload.self,
         RecordAudit.self,
         StoreThumbnail.self,
+        FenceWriter.self,
 
         // Locks.
         LockItem.self,

@@ -185,10 +185,13 @@ package final class OpenEntry {
     }
 
     /// Returns a drive's tree, or `nil` if the drive doesn't exist.
+    ///
+    /// - Throws: `StoreError.aborted` if the command's client has been fenced.
     func tree(of drive: BucketName) throws(StoreError) -> DriveTree? {
-        if let known = self.trees.first(where: { $0.name == drive }) { return known }
-        guard let tree = try DriveTree(self, drive) else { return nil }
-        self.trees.append(tree)
+        let known = self.trees.first { $0.name == drive }
+        guard let tree = try known == nil ? DriveTree(self, drive) : known else { return nil }
+        if known == nil { self.trees.append(tree) }
+        try tree.checkFence()
         return tree
     }
 

@@ -75,6 +75,7 @@ package enum RowSchema {
         case .driveLink: DriveLink.self
         case .loginApproval: LoginApproval.self
         case .uploadReceipt: UploadReceipt.self
+        case .fences: Fences.self
         case .team: Team.self
         case .audit: AuditEntry.self
         case .fileUpload: FileUpload.self

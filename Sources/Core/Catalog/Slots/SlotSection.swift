@@ -45,6 +45,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         LoginApprovalRows.self,
         UploadReceiptRows.self,
         LockRows.self,
+        FenceRows.self,
     ]
 
     package let rawValue: UInt8

@@ -205,7 +205,7 @@ struct DrivePaths {
         case .quotaExceeded, .trashFull, .wrongKind, .nameTaken, .tooDeep:
             .unusablePath(refusal.description)
         case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
-            .contentMismatch:
+            .contentMismatch, .fenced:
             .broken("unexpected refusal from the drive: \(refusal)")
         }
     }

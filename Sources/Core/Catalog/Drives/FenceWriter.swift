@@ -1,0 +1,161 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Identifies a client and the fence after which it sent a request (Kleppmann, "How to do
+/// distributed locking", 2016).
+package struct FencingToken: Equatable, Sendable {
+    /// A random number that the client keeps across restarts.
+    package let writer: UInt64
+    /// The log position of the client's latest `FenceWriter`.
+    package let epoch: UInt64
+
+    package init(writer: UInt64, epoch: UInt64) {
+        self.writer = writer
+        self.epoch = epoch
+    }
+}
+
+/// Makes a drive refuse the requests that a client has sent so far, if they are still on their way.
+/// Afterwards the client can learn from the change feed which of them were applied.
+package struct FenceWriter: Command {
+    package static let rules = CommandRules(tag: 190, scope: .dataGroups, proposer: .edge)
+
+    package let writer: UInt64
+    package let drive: BucketName
+    package let subject: Subject
+    /// Any item that the subject may view.
+    package let path: ItemPath
+
+    package init(
+        _ writer: UInt64, at path: ItemPath, in drive: BucketName,
+        by subject: some SubjectConvertible
+    ) {
+        self.writer = writer
+        self.drive = drive
+        self.subject = subject.subject
+        self.path = path
+    }
+
+    package enum Outcome: CommandOutcome {
+        /// Carries the epoch for the client's next requests.
+        case writerFenced(epoch: UInt64)
+        case noSuchItem
+    }
+
+    package var slot: Slot? { self.drive.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard let tree = try entry.tree(of: self.drive) else { return .noSuchItem }
+        let items = try tree.view.find(self.path).items
+        guard try tree.refusal(of: self.subject, as: .viewer, on: items) == nil else {
+            return .noSuchItem
+        }
+        let key = FenceRows.key(of: self.subject.user, in: self.drive)
+        let others = try entry.view.row(CatalogFamilies.rows, key, as: Fences.self)?.tokens ?? []
+        let token = FencingToken(writer: self.writer, epoch: entry.version.rawValue)
+        let fences = Fences(
+            tokens: (others.filter { $0.writer != self.writer } + [token]).suffix(Fences.maxTokens),
+            expires: entry.now + Fences.lifetime)
+        try entry.slotRows.set(FenceRows.self, key, to: fences.encoded)
+        return .writerFenced(epoch: token.epoch)
+    }
+}
+
+/// The latest fences of one user's clients in one drive, oldest first.
+struct Fences: Equatable, Sendable {
+    static let maxTokens = 64
+    /// Far longer than a request can be delayed.
+    static let lifetime: Duration = .seconds(3_600)
+
+    let tokens: [FencingToken]
+    let expires: Timestamp
+}
+
+enum FenceRows: SlotRowKind {
+    static let section: UInt8 = 41
+    static let firstByte: CatalogKeys.Kind? = .fences
+    static let isIndexed = true
+
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try Fences(decoding: value).expires
+    }
+
+    static func key(of user: UserName, in drive: BucketName) -> [UInt8] {
+        CatalogKeys.key(.fences) {
+            $0.write(bucketPrefix: drive)
+            $0.writeRaw(user.text.utf8)
+        }
+    }
+}
+
+extension DriveTree {
+    /// Rolls the running command back if its client has been fenced since sending it.
+    func checkFence() throws(StoreError) {
+        guard let subject, let token = subject.fencingToken else { return }
+        let key = FenceRows.key(of: subject.user, in: self.name)
+        let fences = try self.entry.view.row(CatalogFamilies.rows, key, as: Fences.self)
+        let latest = fences?.tokens.first { $0.writer == token.writer }
+        if let latest, token.epoch < latest.epoch { throw self.abort(.fenced) }
+    }
+}
+
+extension FencingToken: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.writer)
+        writer.write(self.epoch)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(writer: try reader.read(), epoch: try reader.read())
+    }
+}
+
+extension Fences: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.write(self.expires)
+        writer.writeMessages(self.tokens)
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        self.expires = try reader.readTimestamp()
+        self.tokens = try reader.readMessages(field: "fences", limit: Self.maxTokens)
+    }
+}
+
+extension FenceWriter: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.writer)
+        writer.write(self.drive)
+        writer.write(self.subject)
+        writer.write(self.path)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.writer = try reader.read()
+        self.drive = try BucketName(from: &reader)
+        self.subject = try Subject(from: &reader)
+        self.path = try ItemPath(from: &reader)
+    }
+}
+
+extension FenceWriter.Outcome {
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .writerFenced(let epoch): writer.write(tag: 190) { $0.write(epoch) }
+        case .noSuchItem: writer.write(UInt8(191))
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        switch try reader.read(UInt8.self) {
+        case 190: self = .writerFenced(epoch: try reader.read())
+        case 191: self = .noSuchItem
+        default: throw reader.unknownOutcome
+        }
+    }
+}
