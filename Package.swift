@@ -227,8 +227,9 @@ let all: [Target] = [
     program(
         "Sources/Programs/holdfast",
         """
-        CThumbnail Catalog ChunkStore Cryptography DriveAccess FileClient Formats Gateway IORuntime
-        Node OrderedStorage Primitives RocksStore Settings Signing SyncAgent SyncPlan Telemetry
+        CThumbnail Catalog ChunkStore Cryptography DriveAccess EdgeNode FileClient Formats Gateway
+        IORuntime Node OrderedStorage Primitives RocksStore Settings Signing SyncAgent SyncPlan
+        Telemetry
         """),
 
     module(

@@ -53,7 +53,11 @@ need_node() {
 }
 
 # setting NODE NAME: prints a value from the node's configuration.
-setting() { sed -n "s/^$2 = //p" "$dir/node-$1/identity/node.conf"; }
+setting() {
+    local file=$dir/node-$1/identity/running.conf
+    [ -e "$file" ] || file=$dir/node-$1/identity/node.conf
+    sed -n "s/^$2 = //p" "$file"
+}
 
 # Prints a process's start time in clock ticks since boot. PIDs are reused, but a PID and a start
 # time are unique. The program's name, which precedes it, may contain spaces and parentheses.
@@ -101,11 +105,12 @@ check_ports() {
     done
 }
 
-# Starts a node in the background.
+# Starts a node in the background, with the arguments in its file `options`, one per line.
 start_node() {
-    local node=$1
+    local node=$1 options=()
+    [ ! -e "$dir/node-$node/options" ] || mapfile -t options <"$dir/node-$node/options"
     # Don't leak the caller's file descriptors into a long-running process.
-    setsid nohup "$holdfast" node --identity "$dir/node-$node/identity" \
+    setsid nohup "$holdfast" server --identity "$dir/node-$node/identity" "${options[@]}" \
         --data "$dir/node-$node/data" >>"$dir/node-$node/log" 2>&1 </dev/null \
         3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&- &
     echo "$! $(start_time $! || true)" >"$dir/node-$node/pid"

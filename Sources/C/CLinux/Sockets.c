@@ -85,14 +85,26 @@ int holdfast_listen(const holdfast_address *address, int backlog, bool joins) {
         return failed(descriptor);
     if (joins && setsockopt(descriptor, SOL_SOCKET, SO_REUSEPORT, &one, sizeof one) != 0)
         return failed(descriptor);
+    // Whatever net.ipv6.bindv6only says, "::" also accepts IPv4.
     if (storage.ss_family == AF_INET6)
-        setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof one);
+        setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &(int){0}, sizeof(int));
     if (bind(descriptor, (struct sockaddr *)&storage, address->length) != 0)
         return failed(descriptor);
     if (setsockopt(descriptor, SOL_SOCKET, SO_REUSEPORT, &one, sizeof one) != 0)
         return failed(descriptor);
     if (listen(descriptor, backlog) != 0) return failed(descriptor);
     return descriptor;
+}
+
+// Converts an IPv4-mapped address (RFC 4291 §2.5.5.2), so that a client has only one address.
+static void unmap(struct sockaddr_storage *address, socklen_t *length) {
+    struct sockaddr_in6 mapped;
+    memcpy(&mapped, address, sizeof mapped);
+    if (address->ss_family != AF_INET6 || !IN6_IS_ADDR_V4MAPPED(&mapped.sin6_addr)) return;
+    struct sockaddr_in plain = {.sin_family = AF_INET, .sin_port = mapped.sin6_port};
+    memcpy(&plain.sin_addr, &mapped.sin6_addr.s6_addr[12], sizeof plain.sin_addr);
+    memcpy(address, &plain, sizeof plain);
+    *length = sizeof plain;
 }
 
 int holdfast_accept(int listener, holdfast_address *peer) {
@@ -102,6 +114,7 @@ int holdfast_accept(int listener, holdfast_address *peer) {
     int descriptor = accept4(
         listener, (struct sockaddr *)&storage, &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (descriptor < 0) return failed(descriptor);
+    unmap(&storage, &length);
     if (!pack((struct sockaddr *)&storage, length, peer)) memset(peer, 0, sizeof *peer);
     setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     return descriptor;

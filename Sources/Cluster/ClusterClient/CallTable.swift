@@ -28,7 +28,8 @@ package enum CallTable {
                     MetaCallKind.propose, MetaCallKind.query, MetaCallKind.clock,
                     MetaCallKind.probe, MetaCallKind.forward, StoreCallKind.status,
                 ],
-                commands: [AllocateIncarnation.self], queries: [TablesQuery.self]),
+                commands: [AllocateIncarnation.self, SetNodeAddress.self],
+                queries: [TablesQuery.self]),
 
             // Users' data, and its keys.
             Row(

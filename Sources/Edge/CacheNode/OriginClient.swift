@@ -143,6 +143,7 @@ package final class OriginClient: Sendable {
     ) -> Bool {
         if case .refused = error { return true }
         if case .unreachable = error { return true }
+        if case .unknownHost = error { return true }
         guard case .none = body else { return false }
         return request.method == .get || request.method == .head
     }

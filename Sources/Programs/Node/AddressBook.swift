@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import IORuntime
 import PeerTransport
 import Primitives
@@ -6,10 +7,7 @@ import Telemetry
 
 /// Keeps the peers' addresses, roles and revocations in sync with the node records in group 0.
 struct AddressBook: Sendable {
-    let node: NodeID
-    /// The addresses in `node.conf`. They take precedence over the records, which never change, so
-    /// that an operator can reach a peer at another address or through a tunnel.
-    let configured: [NodeID: SocketAddress]
+    let configuration: NodeConfiguration
     /// The connections to update, or `nil` on a cache node, which has none.
     let peers: PeerConnections?
     let known: KnownNodes
@@ -18,14 +16,14 @@ struct AddressBook: Sendable {
     let loop: any EventLoop
     let logger: Logger
 
-    /// The delay before a failed write is retried.
+    /// The delay before a failed write or announcement is retried.
     private static let retryInterval: Duration = .seconds(5)
 
     func update(by records: [NodeRecord]) {
         var addresses: [NodeID: SocketAddress] = [:]
         var roles: [NodeID: NodeRoles] = [:]
-        for record in records where record.isPeer && record.id != self.node {
-            guard let address = self.configured[record.id] ?? SocketAddress(record.address) else {
+        for record in records where record.isPeer && record.id != self.configuration.node {
+            guard let address = SocketAddress(record.address) else {
                 self.logger.error(
                     "invalid peer address",
                     ["peer": "\(record.id)", "address": record.address])
@@ -38,13 +36,33 @@ struct AddressBook: Sendable {
         let isChanged = self.known.update(addresses: addresses, roles: roles, removed: removed)
         if isChanged { self.loop.spawn { await self.persist() } }
         self.peers?.revoke(removed)
-        self.peers?.setAddresses(addresses)
+        self.peers?.setAddresses(addresses, routes: self.configuration.routes)
         self.logger.info(
             "cluster membership changed",
             [
                 "peers": addresses.keys.sorted().map(\.description).joined(separator: ","),
                 "removed": removed.map(\.description).joined(separator: ","),
             ])
+    }
+
+    /// Corrects this node's own record, retrying until it has the node's address.
+    func announce(to cluster: ClusterClient) async {
+        let (node, address) = (self.configuration.node, self.configuration.address.description)
+        while cluster.nodes.contains(where: { $0.id == node && $0.address != address }) {
+            let deadline = self.environment.now + cluster.settings.callTimeout
+            do throws(ClusterError) {
+                let outcome = try await cluster.submitWithoutSession(
+                    SetNodeAddress(address, of: node), deadline: deadline)
+                guard outcome == .nodeAddressSet else {
+                    return self.logger.error(
+                        "the cluster refused this node's address", ["address": address])
+                }
+                self.logger.info("announced a new address", ["address": address])
+                return try await cluster.refreshTables(by: deadline)
+            } catch {
+                do { try await self.loop.sleep(for: Self.retryInterval) } catch { return }
+            }
+        }
     }
 
     /// Saves the known nodes to disk, retrying until it succeeds or the process exits.

@@ -44,7 +44,7 @@ package final class CacheNodeProcess: Sendable {
         await startup.watchServerCertificate()
         do throws(StreamError) {
             try await node.start(http: configuration.edge, https: configuration.https)
-        } catch { throw .cannotListen(configuration.edge, "\(error)") }
+        } catch { throw .cannotListen(option: "--http-listen or --https-listen", error) }
         let source = CacheNodeStatus(
             configuration: configuration, registry: registry, origin: origin, blocks: blocks,
             node: node)
@@ -112,7 +112,7 @@ private struct CacheNodeStatus: AdminSource {
         let (configuration, report) = (self.configuration, self.report)
         let record = NodeRecord(
             descriptor: NodeDescriptor(id: configuration.node, zone: configuration.zone),
-            address: configuration.peer.description, roles: configuration.roles,
+            address: configuration.address.description, roles: configuration.roles,
             cacheSite: self.origin.site)
         return StatusDocument(
             configuration: configuration, isReady: report.isReady, toleratedLosses: nil,

@@ -139,7 +139,7 @@ extension ClusterOperator {
             () throws(OperatorError) -> [ShellVariables.Listeners] in
             try OperatorIdentity.configurations(in: directory, files)
                 .filter { $0.roles.contains(.edge) && !removed.contains($0.node) }
-                .map { ShellVariables.Listeners(edge: $0.edge, https: $0.https, admin: $0.admin) }
+                .map { ShellVariables.Listeners($0) }
         }
         return listeners.map(\.url)
     }

@@ -34,7 +34,7 @@ package struct ClusterOperator: Sendable {
             identity: PeerCredentials(
                 node: OperatorIdentity.node, cluster: configuration.cluster, security: security),
             responder: NoRoleResponder())
-        peers.setAddresses(configuration.peers)
+        peers.setAddresses(configuration.peers, routes: configuration.routes)
         self.configuration = configuration
         self.environment = environment
         self.cluster = ClusterClient(
@@ -46,7 +46,8 @@ package struct ClusterOperator: Sendable {
             let addresses = nodes.filter(\.isPeer).compactMap { record in
                 SocketAddress(record.address).map { (record.id, $0) }
             }
-            peers.setAddresses(Dictionary(uniqueKeysWithValues: addresses))
+            peers.setAddresses(
+                Dictionary(uniqueKeysWithValues: addresses), routes: configuration.routes)
         }
     }
 

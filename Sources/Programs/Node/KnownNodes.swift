@@ -55,11 +55,10 @@ package final class KnownNodes: Sendable {
         }
     }
 
-    /// Returns the peer addresses to use at startup. `node.conf` takes precedence, because an
-    /// operator may have edited it.
+    /// Returns where to dial each node, including those that only `node.conf` lists so far.
     func addresses(besides configuration: NodeConfiguration) -> [NodeID: SocketAddress] {
         self.state.withLock { state in
-            configuration.peers.merging(state.addresses) { stated, _ in stated }
+            configuration.peers.merging(state.addresses) { $1 }.merging(configuration.routes) { $1 }
                 .filter { !state.removed.contains($0.key) }
         }
     }

@@ -17,6 +17,8 @@ package struct NewCluster: Sendable {
         package var edge: SocketAddress
         package var https: SocketAddress
         package var admin: SocketAddress
+        /// What the other nodes dial.
+        package var address: SocketAddress
 
         package init(
             node: NodeID, zone: String, peer: SocketAddress, edge: SocketAddress,
@@ -28,6 +30,7 @@ package struct NewCluster: Sendable {
             self.edge = edge
             self.https = https
             self.admin = admin
+            self.address = peer
         }
 
         /// Derives the addresses from a base port. Plain HTTP and the unauthenticated admin port
@@ -35,17 +38,21 @@ package struct NewCluster: Sendable {
         ///
         /// - Parameters:
         ///   - zone: The failure domain, or `nil` to give the node its own.
-        ///   - base: Node I listens on `base + I` for HTTP, and 100 (admin), 200 (peers) and 400
-        ///     (HTTPS) above that.
+        ///   - host: An IP address to listen on, or a name, to listen on all interfaces.
+        ///   - base: The node listens on `base + position` for HTTP, and 100 (admin), 200 (peers)
+        ///     and 400 (HTTPS) above that.
+        ///   - position: The node's place among those on its host, from 1. Defaults to its ID.
         ///   - exposesHTTP: Whether plain HTTP listens on `host`.
         ///   - exposesAdmin: Whether the admin port listens on `host`.
         package init(
-            node: NodeID, zone: String?, host: String, base: Int, exposesHTTP: Bool,
+            node: NodeID, zone: String?, host: String, base: Int, position: Int? = nil,
+            exposesHTTP: Bool,
             exposesAdmin: Bool
         ) {
             func address(_ offset: Int, isAnywhere: Bool = true) -> SocketAddress {
-                var address = SocketAddress(
-                    host: host, port: UInt16(clamping: base + offset + Int(node.rawValue)))
+                let port = base + offset + (position ?? Int(node.rawValue))
+                var address = SocketAddress(host: host, port: UInt16(clamping: port))
+                if !address.isNumeric { address.host = "0.0.0.0" }
                 if !isAnywhere, !address.isLoopback { address.host = "127.0.0.1" }
                 return address
             }
@@ -53,6 +60,7 @@ package struct NewCluster: Sendable {
                 node: node, zone: zone ?? NodeDescriptor.ownZone(of: node), peer: address(200),
                 edge: address(0, isAnywhere: exposesHTTP), https: address(400),
                 admin: address(100, isAnywhere: exposesAdmin))
+            self.address.host = host
         }
     }
 
@@ -132,7 +140,7 @@ package struct NewCluster: Sendable {
             name: Self.administrator, isAdministrator: true, password: password,
             wrappedKey: driveKey)
         let voters = Self.voters(of: nodes)
-        let peers = Dictionary(uniqueKeysWithValues: nodes.map { ($0.node, $0.peer) })
+        let peers = Dictionary(uniqueKeysWithValues: nodes.map { ($0.node, $0.address) })
         var identities: [NodeIdentity] = []
         for plan in nodes {
             let isMeta = voters.contains(plan.node)
@@ -147,10 +155,10 @@ package struct NewCluster: Sendable {
                         configuration: configuration,
                         authority: self.authority.pem.certificatePEM,
                         node: try self.authority.issue(
-                            node: plan.node, roles: configuration.roles, names: [plan.peer.host],
+                            node: plan.node, roles: configuration.roles, names: [plan.address.host],
                             now: now),
                         server: try self.authority.issueServer(
-                            names: Self.serverNames(plan), now: now),
+                            names: configuration.serverNames, now: now),
                         masterKeys: isMeta ? MasterKeyRing(master) : nil,
                         bootstrap: isMeta ? self.bootstrap : nil,
                         administrator: isMeta ? administrator : nil))
@@ -226,7 +234,7 @@ package struct NewCluster: Sendable {
                 wrappedPrivateKey: wrap(linkSeed, MetaSecrets.Context.linkKey("1"))),
             nodes: zip(nodes, descriptors).map { plan, descriptor in
                 NodeRecord(
-                    descriptor: descriptor, address: plan.peer.description,
+                    descriptor: descriptor, address: plan.address.description,
                     roles: voters.contains(plan.node) ? .all : [.store, .edge])
             },
             layout: layout,

@@ -5,22 +5,26 @@ import Primitives
 
 /// The content of `node.conf`, which describes a node's place in its cluster.
 ///
-/// Each line is `name = value`, and each name appears exactly once. Lines that start with `#` are
-/// comments.
+/// Each line is `name = value`, and each name appears exactly once, except that `routes` is
+/// optional. Lines that start with `#` are comments.
 ///
 ///     cluster = 6c1f…            32 hexadecimal digits
 ///     node = 1
 ///     zone = a
 ///     roles = meta,store,edge
-///     peer = 127.0.0.1:9201      connections from other nodes
-///     edge = 127.0.0.1:9001      plain HTTP
-///     https = 127.0.0.1:9401
+///     peer = 0.0.0.0:9201        listens for other nodes
+///     edge = 127.0.0.1:9001      listens for plain HTTP
+///     https = 0.0.0.0:9401
 ///     admin = 127.0.0.1:9101     metrics, health, status
-///     peers = 1@127.0.0.1:9201,2@127.0.0.1:9202,…
+///     peers = 1@files1:9201,…    where to dial nodes until their current addresses are known
 ///     voters = 1,2,3,4,5         the voters when the identity was created
 ///     groups = 0,1,2
+///     routes = 2@127.0.0.1:7000  where to dial nodes whatever their addresses, such as a tunnel
 ///
 /// A cache node lists only the edges and itself as peers, and no voters.
+///
+/// The file never changes. `AddressSettings` override it at each start, and the node writes the
+/// result to `running.conf`, from which operator commands learn how to reach it.
 package struct NodeConfiguration: Equatable, Sendable {
     package var cluster: ClusterID
     package var node: NodeID
@@ -33,10 +37,14 @@ package struct NodeConfiguration: Equatable, Sendable {
     package var peers: [NodeID: SocketAddress]
     package var voters: [NodeID]
     package var groups: [GroupID]
+    package var routes: [NodeID: SocketAddress] = [:]
 
     package init(
-        cluster: ClusterID, node: NodeID, zone: String, roles: NodeRoles, peer: SocketAddress,
-        edge: SocketAddress, https: SocketAddress, admin: SocketAddress,
+        cluster: ClusterID, node: NodeID, zone: String, roles: NodeRoles,
+        peer: SocketAddress = AddressSettings.defaultPeer,
+        edge: SocketAddress = AddressSettings.defaultHTTP,
+        https: SocketAddress = AddressSettings.defaultHTTPS,
+        admin: SocketAddress = AddressSettings.defaultAdmin,
         peers: [NodeID: SocketAddress], voters: [NodeID], groups: [GroupID]
     ) {
         self.cluster = cluster
@@ -50,6 +58,18 @@ package struct NodeConfiguration: Equatable, Sendable {
         self.peers = peers
         self.voters = voters
         self.groups = groups
+    }
+
+    /// The address at which the other nodes dial this one.
+    package var address: SocketAddress { self.peers[self.node] ?? self.peer.local }
+
+    /// The names for which an HTTPS certificate from the cluster's own authority must be valid.
+    package var serverNames: [String] {
+        var names = [self.address.host]
+        for name in [self.https.local.host, "localhost", "127.0.0.1"] where !names.contains(name) {
+            names.append(name)
+        }
+        return names
     }
 
     /// Why a configuration file is invalid.
@@ -76,7 +96,7 @@ package struct NodeConfiguration: Equatable, Sendable {
 
     private static let names = [
         "cluster", "node", "zone", "roles", "peer", "edge", "https", "admin", "peers", "voters",
-        "groups",
+        "groups", "routes",
     ]
 
     /// Parses `node.conf`.
@@ -114,14 +134,14 @@ package struct NodeConfiguration: Equatable, Sendable {
         let isCache = self.roles == .cache
         self.voters = try read("voters") { isCache && $0.isEmpty ? [] : Self.list($0, Self.node) }
         self.groups = try read("groups") { Self.list($0) { UInt32($0).map { GroupID($0) } } }
+        if values["routes"] != nil { self.routes = try read("routes", Self.peers) }
         try self.check()
     }
 
     /// Rejects inconsistencies that would otherwise make a role fail later.
     private func check() throws(Failure) {
-        guard self.peers[self.node] == self.peer else { throw .contradictory(name: "peers") }
         guard Set(self.voters).count == self.voters.count,
-            self.voters.allSatisfy({ self.peers[$0] != nil })
+            self.voters.allSatisfy({ $0 == self.node || self.peers[$0] != nil })
         else { throw .contradictory(name: "voters") }
         // The reverse is allowed: a meta node that joined later isn't an initial voter.
         guard self.roles.contains(.meta) || !self.voters.contains(self.node) else {
@@ -133,8 +153,9 @@ package struct NodeConfiguration: Equatable, Sendable {
     }
 
     package var text: String {
-        let peers = self.peers.keys.sorted()
-            .compactMap { node in self.peers[node].map { "\(node)@\($0)" } }
+        func list(_ addresses: [NodeID: SocketAddress]) -> String {
+            addresses.sorted { $0.key < $1.key }.map { "\($0)@\($1)" }.joined(separator: ",")
+        }
         return """
             cluster = \(self.cluster)
             node = \(self.node)
@@ -144,11 +165,11 @@ package struct NodeConfiguration: Equatable, Sendable {
             edge = \(self.edge)
             https = \(self.https)
             admin = \(self.admin)
-            peers = \(peers.joined(separator: ","))
+            peers = \(list(self.peers))
             voters = \(self.voters.map(\.description).joined(separator: ","))
             groups = \(self.groups.map(\.description).joined(separator: ","))
 
-            """
+            """ + (self.routes.isEmpty ? "" : "routes = \(list(self.routes))\n")
     }
 
     private static func node(_ text: String) -> NodeID? {
@@ -160,6 +181,7 @@ package struct NodeConfiguration: Equatable, Sendable {
     }
 
     private static func peers(_ text: String) -> [NodeID: SocketAddress]? {
+        if text.isEmpty { return [:] }
         let pairs = self.list(text) { item -> (NodeID, SocketAddress)? in
             guard let at = item.firstIndex(of: "@"), let node = self.node(String(item[..<at])),
                 let address = SocketAddress(String(item[item.index(after: at)...]))

@@ -13,7 +13,8 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
     case damaged(directory: String, reason: String)
     /// The disk failed again soon after a recovery. `note` is the path of the failure record.
     case diskFailing(directory: String, reason: String, note: String)
-    case cannotListen(SocketAddress, String)
+    /// `option` is the setting that chooses the listener's address.
+    case cannotListen(option: String, StreamError)
     case store(String)
     /// The process terminated during startup.
     case stopped(String)
@@ -39,8 +40,14 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
             "the disk of \(directory) failed twice within an hour (\(reason)). Check the disk. "
                 + "To try again, delete \(note). To replace the node, run `holdfast node remove "
                 + "ID --lost`, then `holdfast node add`"
-        case .cannotListen(let address, let reason):
-            "cannot listen on \(address): \(reason); free the port or choose another"
+        case .cannotListen(let option, .privilegedPort(let address)):
+            "cannot listen on \(address): ports below 1024 need the capability "
+                + "CAP_NET_BIND_SERVICE, which the packaged service has. Grant it with `setcap "
+                + "cap_net_bind_service=+ep PROGRAM`, or choose another port with \(option)"
+        case .cannotListen(let option, .addressInUse(let address)):
+            "cannot listen on \(address), which is in use; stop the other program, or choose "
+                + "another port with \(option)"
+        case .cannotListen(let option, let error): "cannot listen: \(error); check \(option)"
         case .store(let reason) where reason.contains("While lock file"):
             "the data directory is in use by another process: \(reason)"
         case .store(let reason): "cannot open the node's storage: \(reason)"

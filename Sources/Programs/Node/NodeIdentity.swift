@@ -20,8 +20,9 @@ import Wire
 /// - `begun`: records that the node has data; see `DataDirectory`.
 /// - `damaged`: see `DiskFailureRecord`.
 /// - `nodes`: see `KnownNodes`.
+/// - `running.conf`: `node.conf` with the settings of the last start applied.
 package struct NodeIdentity: Sendable {
-    package let configuration: NodeConfiguration
+    package internal(set) var configuration: NodeConfiguration
     package let authority: String
     package let node: CertifiedKey
     package let server: CertifiedKey
@@ -89,6 +90,7 @@ extension NodeIdentity {
         package static let begun = "begun"
         package static let damaged = "damaged"
         package static let nodes = "nodes"
+        package static let running = "running.conf"
     }
 
     /// Reads an identity directory without changing it. Blocks.

@@ -19,6 +19,7 @@ package struct NodeOptions: Sendable {
     /// one store and read large objects 10 % faster, and serve them from memory 40 % faster.
     package var threadCount = 2
     package var logLevel = LogLevel.info
+    package var addresses = AddressSettings()
     package var edge = EdgeSettings()
     package var access = ObjectAccessSettings()
     package var log = MetaLogSettings()

@@ -1,10 +1,11 @@
 import Gateway
+import IORuntime
 import Primitives
 import Settings
 import Signing
 import Telemetry
 
-/// A setting of `holdfast node`. Its option, its environment variable, its help and its entry in
+/// A setting of `holdfast server`. Its option, its environment variable, its help and its entry in
 /// `ops/reference/settings.md` are all derived from its row in `NodeSettingGroup.all`.
 package struct NodeSetting: Sendable {
     typealias Path<Value> = any WritableKeyPath<NodeOptions, Value> & Sendable
@@ -155,6 +156,38 @@ package struct NodeSetting: Sendable {
         }
     }
 
+    static func listener(
+        _ name: String, _ standard: SocketAddress, _ path: Path<AddressSettings.Override>,
+        _ help: String
+    ) -> Self {
+        Self(name, "[IP:]PORT", "a port", path, help, format: { "\($0.applied(to: standard))" }) {
+            sources throws(SettingsError) in
+            guard let found = sources.find(name) else { return nil }
+            guard let listener = AddressSettings.Override(listener: found.value) else {
+                throw .malformed(
+                    found.origin, value: found.value,
+                    expected: "a port, or an IP address and a port such as \(standard)")
+            }
+            return listener
+        }
+    }
+
+    static func host(
+        _ name: String, _ path: Path<AddressSettings.Override>, _ help: String
+    ) -> Self {
+        Self(name, "NAME[:PORT]", "a name or IP address", path, help, format: { $0.host ?? "auto" })
+        {
+            sources throws(SettingsError) in
+            guard let found = sources.find(name), found.value != "auto" else { return nil }
+            guard let host = AddressSettings.Override(advertised: found.value) else {
+                throw .malformed(
+                    found.origin, value: found.value,
+                    expected: "a host name or IP address that other machines can reach")
+            }
+            return host
+        }
+    }
+
     /// A comma-separated list of IP addresses and CIDR blocks.
     static func networks(_ name: String, _ path: Path<[IPNetwork]>, _ help: String) -> Self {
         Self(
@@ -174,7 +207,7 @@ package struct NodeSetting: Sendable {
     }
 
     /// Whether `text` is a lower-case host name (RFC 1123 §2.1) and not an IP address.
-    private static func isHostName(_ text: String) -> Bool {
+    static func isHostName(_ text: String) -> Bool {
         let labels = text.splitBytes(separator: ".", omittingEmptySubsequences: false)
         return text.utf8.count <= 253
             && labels.allSatisfy { label in

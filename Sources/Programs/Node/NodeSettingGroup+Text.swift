@@ -12,7 +12,7 @@ extension NodeSettingGroup {
 
     /// The page that `holdfast help` prints for `topic`.
     package var helpPage: String {
-        "\(self.title) (options of holdfast node)\n\n\(self.optionsHelp)\n"
+        "\(self.title) (options of holdfast server)\n\n\(self.optionsHelp)\n"
     }
 
     /// The content of `ops/reference/settings.md`.
@@ -22,7 +22,7 @@ extension NodeSettingGroup {
 
         <!-- Generated from NodeSettingGroup.swift by `REWRITE=1 ops/test NodeTests`. -->
 
-        Each setting is an option of `holdfast node` and an environment variable; the option takes
+        Each setting is an option of `holdfast server` and an environment variable; the option takes
         precedence. The systemd unit reads variables from `/etc/default/holdfast`. Restart the node
         to apply a change.
 

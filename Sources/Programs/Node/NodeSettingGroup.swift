@@ -16,7 +16,7 @@ package struct NodeSettingGroup: Sendable {
     let settings: [NodeSetting]
 
     package static let all: [Self] = [
-        .general, .edge, .diskCache, .proxy, .storage, .garbageCollection,
+        .general, .addresses, .edge, .diskCache, .proxy, .storage, .garbageCollection,
     ]
 
     /// Ranges of durations, in seconds. The lower bounds are only sensible for test clusters.
@@ -24,12 +24,33 @@ package struct NodeSettingGroup: Sendable {
     private static let upToAWeek: ClosedRange<Int64> = 1...7 * 86_400
 
     package static let general = Self(
-        topic: "node", title: "General",
+        topic: "server", title: "General",
         settings: [
             .count(
                 "threads", 1...64, \.threadCount,
                 "Event loop threads. The default is capped at the number of processors."),
             .logLevel("log-level", \.logLevel, "The minimum severity of log lines."),
+        ])
+
+    private static let addresses = Self(
+        topic: "node-addresses", title: "Addresses and ports",
+        settings: [
+            .host(
+                "host", \.addresses.advertised,
+                "The name by which users and other nodes reach this machine; by default its host "
+                    + "name. Add the port that nodes dial if it differs from --peer-listen."),
+            .listener(
+                "https-listen", AddressSettings.defaultHTTPS, \.addresses.https,
+                "HTTPS for users. A port alone keeps the IP address; [::]:PORT adds IPv6."),
+            .listener(
+                "http-listen", AddressSettings.defaultHTTP, \.addresses.http,
+                "Unencrypted HTTP, for a reverse proxy."),
+            .listener(
+                "peer-listen", AddressSettings.defaultPeer, \.addresses.peer,
+                "Mutual TLS for other nodes and operator commands."),
+            .listener(
+                "admin-listen", AddressSettings.defaultAdmin, \.addresses.admin,
+                "Metrics, health and status, without authentication."),
         ])
 
     private static let edge = Self(

@@ -104,7 +104,8 @@ extension NodeStartup {
         do throws(StreamError) {
             try await edge.start(http: self.configuration.edge, https: self.configuration.https)
         } catch {
-            throw .cannotListen(self.configuration.edge, "\(error)")
+            throw .cannotListen(
+                option: edge.addresses.edge == nil ? "--http-listen" : "--https-listen", error)
         }
         return edge
     }

@@ -101,7 +101,7 @@ struct NodeStartup: Sendable {
             environment: self.environment, loop: self.loop,
             identity: PeerCredentials(
                 node: self.configuration.node, cluster: self.configuration.cluster,
-                security: self.security.peers),
+                security: self.security.peers, address: self.configuration.address),
             responder: router, metrics: metrics, log: self.logger,
             events: { router.peerChanged($0) })
         peers.revoke(self.security.known.removed)
@@ -118,16 +118,22 @@ struct NodeStartup: Sendable {
     /// Listens for peers, and keeps their addresses up to date as the membership changes.
     func connect(_ peers: PeerConnections, _ cluster: ClusterClient) throws(NodeError) {
         do throws(StreamError) { try peers.listen(on: self.configuration.peer) } catch {
-            throw .cannotListen(self.configuration.peer, "\(error)")
+            throw .cannotListen(option: "--peer-listen", error)
         }
-        peers.setAddresses(self.security.known.addresses(besides: self.configuration))
+        peers.setAddresses(
+            self.security.known.addresses(besides: self.configuration),
+            routes: self.configuration.routes)
         let book = self.makeAddressBook(peers: peers)
-        cluster.onNodesChange { book.update(by: $0) }
+        cluster.onNodesChange { [weak cluster] records in
+            book.update(by: records)
+            // At every change, because a command of the node's previous process may arrive late.
+            if let cluster { book.loop.spawn { await book.announce(to: cluster) } }
+        }
     }
 
     func makeAddressBook(peers: PeerConnections?) -> AddressBook {
         AddressBook(
-            node: self.configuration.node, configured: self.configuration.peers, peers: peers,
+            configuration: self.configuration, peers: peers,
             known: self.security.known, identityDirectory: self.options.identityDirectory,
             environment: self.environment, loop: self.loop, logger: self.logger)
     }
@@ -172,7 +178,7 @@ struct NodeStartup: Sendable {
             source: source, purge: purge, host: self.configuration.admin.host)
         let admin = HTTPServer(self.environment, responder: responder)
         do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
-            throw .cannotListen(self.configuration.admin, "\(error)")
+            throw .cannotListen(option: "--admin-listen", error)
         }
         return admin
     }

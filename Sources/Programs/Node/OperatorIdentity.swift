@@ -6,6 +6,7 @@ import Primitives
 package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible {
     case unreadable(path: String, String)
     case notACluster(directory: String)
+    case noRootKey(path: String)
     case certificate(CertificateError)
     case cluster(String)
     case noSuchNode(NodeID)
@@ -14,10 +15,14 @@ package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible 
     package var description: String {
         switch self {
         case .unreadable(let path, let reason):
-            reason.hasPrefix(path) ? reason : "\(path): \(reason)"
+            (reason.hasPrefix(path) ? reason : "\(path): \(reason)")
+                + (reason.lowercased().contains("permission denied") ? "; try again with sudo" : "")
         case .notACluster(let directory):
-            "\(directory) is not a cluster directory: expected authority/ca.pem, "
-                + "authority/ca.key and node-*/identity, as created by `holdfast init`"
+            "no node's identity in \(directory); pass --dir with a server's data or identity "
+                + "directory, or with a directory created by `holdfast init`"
+        case .noRootKey(let path):
+            "\(path) is missing. Operator commands need the cluster's root key: run them on the "
+                + "machine that created the cluster, or pass --dir with the directory that has it"
         case .certificate(let error): "cannot issue a certificate: \(error)"
         case .cluster(let reason): "\(reason); see holdfast status"
         case .noSuchNode(let node): "node \(node) not found; see `holdfast node list`"
@@ -37,7 +42,8 @@ package struct OperatorIdentity: Sendable {
     package let authority: CertifiedKey
     package let certificate: CertifiedKey
 
-    /// Reads a directory created by `holdfast init`, and issues a certificate. Blocks.
+    /// Reads a cluster directory or a server's identity directory, and issues a certificate.
+    /// Blocks.
     ///
     /// - Throws: `OperatorError.notACluster`, `.unreadable` or `.certificate`.
     package init(
@@ -48,7 +54,18 @@ package struct OperatorIdentity: Sendable {
             throw .notACluster(directory: clusterDirectory)
         }
         // The initial nodes may all be gone, and later ones appear only in later configurations.
-        for other in configurations { configuration.peers[other.node] = other.peer }
+        for other in configurations { configuration.peers[other.node] = other.address }
+        // A node's routes may only work on its own machine.
+        configuration.routes = [:]
+        let known = KnownNodes()
+        do throws(NodeError) { try known.read(from: clusterDirectory, files) } catch {
+            throw .refused("\(error)")
+        }
+        configuration.peers.merge(known.addresses) { $1 }
+        // A machine often can't reach itself by its public name.
+        if try Self.exists(clusterDirectory + "/" + NodeIdentity.File.nodeKey, files) {
+            configuration.routes[configuration.node] = configuration.peer.local
+        }
         try self.init(
             configuration, authorityDirectory: clusterDirectory + "/authority", now: now, files)
     }
@@ -70,6 +87,9 @@ package struct OperatorIdentity: Sendable {
         _ files: any FileSystem
     ) throws(OperatorError) {
         self.configuration = configuration
+        guard try Self.exists(authorityDirectory + "/ca.key", files) else {
+            throw .noRootKey(path: authorityDirectory + "/ca.key")
+        }
         self.authority = CertifiedKey(
             certificatePEM: try Self.text(authorityDirectory + "/ca.pem", files),
             keyPEM: try Self.text(authorityDirectory + "/ca.key", files))
@@ -79,10 +99,15 @@ package struct OperatorIdentity: Sendable {
         } catch { throw .certificate(error) }
     }
 
-    /// Returns the identity directories in a cluster directory, sorted by node ID. Blocks.
-    static func identityDirectories(
+    /// Returns the identity directories in a cluster directory, sorted by node ID, or `directory`
+    /// itself if it is one. Blocks.
+    package static func identityDirectories(
         in directory: String, _ files: any FileSystem
     ) throws(OperatorError) -> [String] {
+        for name in [NodeIdentity.File.running, NodeIdentity.File.configuration]
+        where try Self.exists(directory + "/" + name, files) {
+            return [directory]
+        }
         do throws(FileError) {
             let prefix = "node-"
             let numbers = try files.list(directory).compactMap { name in
@@ -110,10 +135,40 @@ package struct OperatorIdentity: Sendable {
         return found.filter { !$0.roles.contains(.cache) }
     }
 
+    /// Returns the admin ports of the nodes in a directory, except removed ones. Blocks.
+    ///
+    /// - Throws: `OperatorError` if there are none, or a file can't be read.
+    package static func adminAddresses(
+        in directory: String, _ files: any FileSystem
+    ) throws(OperatorError) -> [SocketAddress] {
+        var addresses: [SocketAddress] = []
+        for identity in try Self.identityDirectories(in: directory, files) {
+            let configuration = try Self.configuration(in: identity, files)
+            guard try !Self.exists("\(directory)/node-\(configuration.node)/removed", files) else {
+                continue
+            }
+            addresses.append(configuration.admin.local)
+        }
+        guard !addresses.isEmpty else { throw .notACluster(directory: directory) }
+        return addresses
+    }
+
+    private static func exists(_ path: String, _ files: any FileSystem) throws(OperatorError)
+        -> Bool
+    {
+        do throws(FileError) { return try files.status(path) != nil } catch {
+            throw .unreadable(path: path, "\(error)")
+        }
+    }
+
+    /// Returns a node's configuration as of its last start.
     private static func configuration(
         in identityDirectory: String, _ files: any FileSystem
     ) throws(OperatorError) -> NodeConfiguration {
-        let path = identityDirectory + "/" + NodeIdentity.File.configuration
+        var path = identityDirectory + "/" + NodeIdentity.File.running
+        if try !Self.exists(path, files) {
+            path = identityDirectory + "/" + NodeIdentity.File.configuration
+        }
         let written = try Self.text(path, files)
         do throws(NodeConfiguration.Failure) { return try NodeConfiguration(text: written) } catch {
             throw .unreadable(path: path, "\(error)")

@@ -24,6 +24,16 @@ package struct ShellVariables: Equatable, Sendable {
             self.isEdge = isEdge
         }
 
+        package init(_ configuration: NodeConfiguration) {
+            func named(_ listener: SocketAddress) -> SocketAddress {
+                guard listener.isWildcard else { return listener }
+                return SocketAddress(host: configuration.address.host, port: listener.port)
+            }
+            self.init(
+                edge: named(configuration.edge), https: named(configuration.https),
+                admin: named(configuration.admin), isEdge: configuration.roles.contains(.edge))
+        }
+
         /// The HTTPS URL if only that is reachable from other machines, otherwise the HTTP URL.
         var url: String {
             self.edge.isLoopback && !self.https.isLoopback
@@ -100,12 +110,7 @@ package struct ShellVariables: Equatable, Sendable {
     ) throws(OperatorError) {
         let path = Self.path(in: directory)
         let identities = try OperatorIdentity.configurations(in: directory, files)
-        let listeners = identities.filter { !removed.contains($0.node) }
-            .map {
-                Listeners(
-                    edge: $0.edge, https: $0.https, admin: $0.admin,
-                    isEdge: $0.roles.contains(.edge))
-            }
+        let listeners = identities.filter { !removed.contains($0.node) }.map { Listeners($0) }
         guard !listeners.isEmpty else { return }
         do throws(FileError) {
             guard try files.status(path) != nil else { return }

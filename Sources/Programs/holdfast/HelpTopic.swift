@@ -7,7 +7,7 @@ struct HelpTopic: Sendable {
 
     static let all: [HelpTopic] =
         [.connection, .drives, .syncing, .patterns, .resume, .json] + Self.nodeSettings
-        + [.nodeMembership, .masterKeys, .signers, .exitStatus]
+        + [.masterKeys, .signers, .exitStatus]
 
     private static let connection = HelpTopic(
         name: "connection",
@@ -160,15 +160,12 @@ struct HelpTopic: Sendable {
 
             """)
 
-    /// The general settings are part of the help of `holdfast node` itself.
-    private static let nodeSettings = NodeSettingGroup.all
+    /// The general settings are part of the help of `holdfast server` itself.
+    static let nodeSettings = NodeSettingGroup.all
         .filter { $0.topic != NodeSettingGroup.general.topic }
         .map { HelpTopic(name: $0.topic, text: $0.helpPage) }
 
     private static let syncing = HelpTopic(name: "syncing", text: SyncCommand.topic)
-
-    private static let nodeMembership = HelpTopic(
-        name: "node-membership", text: MembershipCommand.help)
 
     private static let masterKeys = HelpTopic(name: "master-keys", text: MasterKeyCommand.help)
 

@@ -6,16 +6,12 @@ import Node
 import Primitives
 import Settings
 
-/// `holdfast init`: creates the cluster directory that is needed before the first node starts.
+/// `holdfast init`: creates the identities of several nodes at once, in a *cluster directory*.
 ///
-/// - `node-I/identity/`: the identity of node I, which the operator copies to its machine.
-/// - `authority/ca.pem`: the CA certificate that HTTPS clients trust.
-/// - `authority/ca.key`: signs the certificates of new nodes; must stay with the operator.
-/// - `admin-password`: the password of the first user, admin.
-/// - `env`: shell variables with the edges and the first access key.
+/// Node I's is in `node-I/identity/`. `NewCluster.writeOperatorFiles` lists the other files.
 struct InitCommand {
     static let subcommand = Subcommand(
-        name: "init", summary: "create a new cluster's identities and keys",
+        name: "init", summary: ServerCommand.subcommand.summary,
         help: """
             Usage: holdfast init --dir DIR --nodes N [OPTIONS]
 
@@ -27,10 +23,10 @@ struct InitCommand {
               --nodes N          1, or 3 to 99; five nodes tolerate the loss of any two
               --data-groups G    Raft groups that share the metadata, 1 to 64 (default 4;
                                  with the system group, each of five nodes leads one)
-              --base-port P      node I listens on P+I (HTTP), P+400+I (HTTPS), P+100+I
-                                 (admin) and P+200+I (peers) (default 9000)
-              --host ADDRESS,…   the IP address of each node, or one for all (default
-                                 127.0.0.1). HTTP and admin still listen on loopback only
+              --base-port P      the Ith node on a host listens on P+I (HTTP), P+400+I
+                                 (HTTPS), P+100+I (admin), P+200+I (peers) (default 9000)
+              --host HOST,…      the name or IP address of each node, or one for all
+                                 (default 127.0.0.1). HTTP and admin stay on loopback
               --zones ZONE,…     the failure domain of each node, such as a rack or a site
                                  (default: one per node). With three zones, each stores a
                                  copy of everything, so give them equal capacity
@@ -60,9 +56,13 @@ struct InitCommand {
 
     init(_ options: ParsedOptions) throws(CommandError) {
         let sources = SettingSources(options: options)
-        let directory = try options.clusterDirectory()
+        let directory: String
         let (count, dataGroups, basePort): (Int?, Int?, Int?)
         do throws(SettingsError) {
+            directory = try SettingSources(
+                options: options, variables: ProgramEnvironment.variables
+            )
+            .require("dir").value
             count = try sources.number("nodes", in: Self.nodesRange)
             dataGroups = try sources.number("data-groups", in: NewCluster.dataGroupsRange)
             basePort = try sources.number("base-port", in: Self.basePortRange)
@@ -73,15 +73,15 @@ struct InitCommand {
                 "a cluster can't have two nodes: a quorum needs both, so it would fail twice as "
                     + "often as one node. Use 1, or 3 or more")
         }
-        let hosts = SettingSources.list(options.value("host") ?? Self.defaultHost)
+        let hosts = SettingSources.list(options.value("host")?.lowercased() ?? Self.defaultHost)
         guard hosts.count == 1 || hosts.count == count else {
             throw .usage(
                 "--host has \(hosts.count) addresses for \(count) nodes; pass one per node, or "
                     + "one for all"
             )
         }
-        for host in hosts where !SocketAddress(host: host, port: 1).isNumeric {
-            throw .usage("--host: '\(host)' is not an IP address")
+        for host in hosts where !AddressSettings.isHost(host) {
+            throw .usage("--host: '\(host)' is not a host name or IP address")
         }
         let zones = options.value("zones").map { SettingSources.list($0) }
         if let zones, zones.count != count {
@@ -118,14 +118,13 @@ struct InitCommand {
                 nodes: self.plans, dataGroups: self.dataGroups, now: environment.wallClock,
                 password: record, randomness: environment.randomBytes)
         } catch { throw .failed("cannot create the cluster: \(error)") }
-        let listeners = self.plans.map {
-            ShellVariables.Listeners(edge: $0.edge, https: $0.https, admin: $0.admin)
-        }
-        let variables = ShellVariables(of: cluster, listeners: listeners, directory: directory).text
         do throws(FileError) {
             try await environment.blocking(.disk) { () throws(FileError) in
-                try Self.write(
-                    cluster, password: password, variables: variables, into: directory, files)
+                for identity in cluster.identities {
+                    try identity.write(
+                        into: "\(directory)/node-\(identity.configuration.node)/identity", files)
+                }
+                try cluster.writeOperatorFiles(password: password, into: directory, files)
             }
         } catch { throw .failed("\(error); remove \(directory) before trying again") }
         let count = self.plans.count
@@ -155,25 +154,6 @@ struct InitCommand {
                     + "it or choose another --dir")
         }
     }
-
-    /// Writes `env` last, so that a directory without it is recognised as incomplete.
-    private static func write(
-        _ cluster: NewCluster, password: String, variables: String, into directory: String,
-        _ files: any FileSystem
-    ) throws(FileError) {
-        for identity in cluster.identities {
-            try identity.write(
-                into: "\(directory)/node-\(identity.configuration.node)/identity", files)
-        }
-        let authority = directory + "/authority"
-        try files.makeDirectory(authority)
-        try files.replace(
-            authority + "/ca.key", with: Array(cluster.authority.pem.keyPEM.utf8))
-        try files.replace(
-            authority + "/ca.pem", with: Array(cluster.authority.pem.certificatePEM.utf8))
-        try files.replace(directory + "/admin-password", with: Array("\(password)\n".utf8))
-        try files.replace(ShellVariables.path(in: directory), with: Array(variables.utf8))
-    }
 }
 
 extension InitCommand {
@@ -181,10 +161,12 @@ extension InitCommand {
         _ count: Int, basePort: Int, hosts: [String], zones: [String]?, exposesHTTP: Bool,
         exposesAdmin: Bool
     ) -> [NewCluster.NodePlan] {
-        (1...count).map { number in
+        let hosts = (0..<count).map { hosts[$0 % hosts.count] }
+        return (1...count).map { number in
             NewCluster.NodePlan(
                 node: NodeID(UInt32(number)), zone: zones?[number - 1],
-                host: hosts[(number - 1) % hosts.count], base: basePort,
+                host: hosts[number - 1], base: basePort,
+                position: hosts.prefix(number).count { $0 == hosts[number - 1] },
                 exposesHTTP: exposesHTTP,
                 exposesAdmin: exposesAdmin)
         }

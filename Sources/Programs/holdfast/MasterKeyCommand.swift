@@ -116,14 +116,7 @@ struct MasterKeyCommand {
     private func checkIsRetired(
         _ key: MasterKeyID, _ environment: RealEnvironment
     ) async throws(CommandError) {
-        let addresses: [SocketAddress]
-        do throws(SettingsError) {
-            let (options, files) = (self.options, environment.files)
-            addresses = try await environment.blocking(.disk) { () throws(SettingsError) in
-                try ClientSettings.adminAddresses(
-                    options, variables: ProgramEnvironment.variables, files: files)
-            }
-        } catch { throw .settings(error) }
+        let addresses = try await self.options.adminAddresses(in: environment)
         let asked = await StatusClient(environment, loop: environment.loops[0]).query(addresses)
         let reports = asked.compactMap(\.masterKeys)
         guard !reports.isEmpty else {

@@ -6,7 +6,7 @@ enum StatusCommand {
     static let subcommand = Subcommand(
         name: "status", summary: "show the state of every node",
         help: """
-            Usage: holdfast status --admin HOST:PORT,…
+            Usage: holdfast status [--dir DIR | --admin HOST:PORT,…]
 
             Query the admin port of each node. Show its zone and roles, the groups that it
             leads, Raft terms, applied entries and lag, chunks and disk space, broken links
@@ -16,34 +16,26 @@ enum StatusCommand {
             a link is broken or lossy, a group has no leader, a log is recovering, copies
             are missing, or a metadata disk is nearly full.
 
+              --dir DIR          a server's or cluster's directory (default: this machine's)
               --admin LIST       comma-separated admin addresses (or HOLDFAST_ADMIN)
               --config FILE      read settings from FILE (or HOLDFAST_CONFIG)
               --json             print one JSON object per line; see holdfast help json
 
             """,
-        parser: OptionParser(flags: ["json"], values: ["admin", "config"]),
+        parser: OptionParser(flags: ["json"], values: ["dir", "admin", "config"]),
         run: { options, environment async throws(CommandError) in
-            do throws(SettingsError) {
-                let files = environment.files
-                let addresses = try await environment.blocking(.disk) {
-                    () throws(SettingsError) in
-                    try ClientSettings.adminAddresses(
-                        options, variables: ProgramEnvironment.variables, files: files)
-                }
-                let client = StatusClient(environment, loop: environment.loops[0])
-                let asked = await client.query(addresses)
-                let table = StatusTable(asked)
-                let health = table.health
-                let text =
-                    options.flag("json")
-                    ? asked.map { JSONLine.text(StatusLine($0, health)) }.joined()
-                        + JSONLine.text(HealthLine(health))
-                    : table.lines.joined(separator: "\n") + "\n"
-                guard Terminal.write(text, to: .output) else { return 1 }
-                return health.isDegraded ? 1 : 0
-            } catch {
-                throw CommandError.settings(error)
-            }
+            let addresses = try await options.adminAddresses(in: environment)
+            let client = StatusClient(environment, loop: environment.loops[0])
+            let asked = await client.query(addresses)
+            let table = StatusTable(asked)
+            let health = table.health
+            let text =
+                options.flag("json")
+                ? asked.map { JSONLine.text(StatusLine($0, health)) }.joined()
+                    + JSONLine.text(HealthLine(health))
+                : table.lines.joined(separator: "\n") + "\n"
+            guard Terminal.write(text, to: .output) else { return 1 }
+            return health.isDegraded ? 1 : 0
         })
 }
 

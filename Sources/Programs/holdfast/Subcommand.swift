@@ -38,6 +38,7 @@ struct Subcommand: Sendable {
         LoginCommand.logout,
         StatusCommand.subcommand,
         VerifyCommand.subcommand,
+        ServerCommand.subcommand,
         InitCommand.subcommand,
         NodeCommand.subcommand,
         CacheCommand.subcommand,

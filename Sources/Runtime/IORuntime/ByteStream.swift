@@ -25,6 +25,14 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         self.host == "::1" || self.host == "localhost" || self.host.hasPrefix("127.")
     }
 
+    /// Whether a listener on this address accepts connections on all interfaces.
+    package var isWildcard: Bool { self.host == "0.0.0.0" || self.host == "::" }
+
+    /// The address at which this machine reaches a listener on this address.
+    package var local: SocketAddress {
+        self.isWildcard ? SocketAddress(host: "127.0.0.1", port: self.port) : self
+    }
+
     package var description: String {
         self.host.contains(":") ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
     }
@@ -90,6 +98,8 @@ package enum StreamError: Error, Equatable, Sendable {
     /// The peer reset the connection.
     case reset
     case unreachable(SocketAddress, errno: Int32)
+    /// The host name has no address, or DNS didn't answer.
+    case unknownHost(String)
     case deadlineExceeded
     /// The connection is silent, and its peer has failed a health check.
     case unresponsive(SocketAddress)
@@ -99,6 +109,10 @@ package enum StreamError: Error, Equatable, Sendable {
     case endedEarly
     /// Another socket is already listening on the address.
     case addressInUse(SocketAddress)
+    /// The process may not listen on the port, which is below 1024.
+    case privilegedPort(SocketAddress)
+    /// No interface of this machine has the address.
+    case notLocal(SocketAddress)
     /// The TLS handshake failed, or the peer violated the protocol.
     case insecure(String)
     case system(call: String, errno: Int32)
@@ -111,11 +125,14 @@ extension StreamError: CustomStringConvertible {
         case .reset: "connection reset by peer"
         case .unreachable(let address, let errno):
             "cannot reach \(address): \(errnoDescription(errno))"
+        case .unknownHost(let name): "cannot resolve the host name \(name)"
         case .deadlineExceeded: "timed out"
         case .unresponsive(let address): "\(address) is not responding"
         case .closed: "connection closed"
         case .endedEarly: "connection closed unexpectedly by peer"
         case .addressInUse(let address): "address \(address) is already in use"
+        case .privilegedPort(let address): "no permission to listen on \(address)"
+        case .notLocal(let address): "\(address.host) is not an address of this machine"
         case .insecure(let reason): "TLS error: \(reason)"
         case .system(let call, let errno): "\(call) failed: \(errnoDescription(errno))"
         }

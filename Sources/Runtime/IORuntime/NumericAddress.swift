@@ -74,6 +74,9 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
             lookup.waiter = waiter
             loop.schedule(deadline, lookup)
             pool.submit {
+                // While DNS is down, redials arrive faster than lookups time out. The timer has
+                // ended this one, and running it would let the queue grow without bound.
+                guard holdfast_monotonic_time() < deadline.nanoseconds else { return }
                 let found = NumericAddress.resolveBlocking(name)
                 loop.execute {
                     loop.disarm(lookup)
@@ -82,7 +85,7 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
             }
         }
         guard let found else { throw .deadlineExceeded }
-        guard !found.isEmpty else { throw .unreachable(name, errno: EADDRNOTAVAIL) }
+        guard !found.isEmpty else { throw .unknownHost(name.host) }
         return found
     }
 

@@ -42,6 +42,15 @@ package enum ProgramEnvironment {
         }
     }
 
+    /// The machine's host name, in lower case.
+    package static var hostName: String {
+        var name = [CChar](repeating: 0, count: 256)
+        let result = gethostname(&name, name.count - 1)
+        invariant(result == 0, "gethostname failed")
+        return String(decoding: name.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
+            .lowercased()
+    }
+
     package static var processID: Int32 { getpid() }
 
     /// The CPU time used by all threads of the process.

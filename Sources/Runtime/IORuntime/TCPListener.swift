@@ -158,6 +158,8 @@ final class ListenerRegistry: Sendable {
         try self.listenerCounts.withLock { counts throws(StreamError) in
             let joins = address.port != 0 && counts[address] != nil
             let number = bind(joins)
+            if number == -EACCES { throw .privilegedPort(address) }
+            if number == -EADDRNOTAVAIL { throw .notLocal(address) }
             guard number >= 0 else {
                 throw StreamError(call: "listen", errno: -number, peer: address)
             }

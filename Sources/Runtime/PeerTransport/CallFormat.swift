@@ -1,9 +1,11 @@
+import IORuntime
 import Primitives
 import Wire
 
 /// The first message in each direction. Its claims are checked against the certificate.
 ///
-/// version UInt16 · lane UInt8 · sender UInt32 · addressee UInt32 · cluster 16 bytes
+/// version UInt16 · lane UInt8 · sender UInt32 · addressee UInt32 · cluster 16 bytes ·
+/// the sender's address in UTF-8, which may be empty
 struct Hello: WireMessage, Equatable {
     /// The protocol version. Increase it in any release that changes a message or the effect of a
     /// logged command. Nodes that would interpret a log differently must not share it, so different
@@ -15,6 +17,10 @@ struct Hello: WireMessage, Equatable {
     var sender: NodeID
     var addressee: NodeID
     var cluster: ClusterID
+    /// Where the sender can be dialed, or `nil` in a reply or if it has no listener.
+    var address: SocketAddress?
+
+    private static let addressLimitBytes = 255
 
     init(lane: Lane, sender: NodeID, addressee: NodeID, cluster: ClusterID) {
         self.lane = lane
@@ -29,6 +35,7 @@ struct Hello: WireMessage, Equatable {
         writer.write(self.sender.rawValue)
         writer.write(self.addressee.rawValue)
         writer.writeRaw(self.cluster.bytes)
+        if let address { writer.writeRaw(Array(address.description.utf8)) }
     }
 
     init(from reader: inout ByteReader) throws(FormatError) {
@@ -47,6 +54,12 @@ struct Hello: WireMessage, Equatable {
             throw .invalid(field: "cluster", offset: reader.offset)
         }
         self.cluster = cluster
+        let rest = reader.readRest()
+        guard !rest.isEmpty else { return }
+        guard rest.count <= Self.addressLimitBytes,
+            let address = SocketAddress(String(decoding: rest, as: UTF8.self))
+        else { throw .invalid(field: "address", offset: reader.offset) }
+        self.address = address
     }
 }
 

@@ -10,7 +10,14 @@ package struct PeerCredentials: Sendable {
     package var node: NodeID
     package var cluster: ClusterID
     package var security: any ChannelSecurity
-    package init(node: NodeID, cluster: ClusterID, security: any ChannelSecurity) {
+    /// The address that the node announces to the peers that it dials.
+    package var address: SocketAddress?
+
+    package init(
+        node: NodeID, cluster: ClusterID, security: any ChannelSecurity,
+        address: SocketAddress? = nil
+    ) {
+        self.address = address
         self.node = node
         self.cluster = cluster
         self.security = security
@@ -26,12 +33,27 @@ package final class PeerConnections: Peers {
     private struct State {
         var peers: [NodeID: Peer] = [:]
         var sessions: [UInt64: PeerSession] = [:]
+        /// The addresses that `setAddresses` was last given.
+        var addresses: [NodeID: SocketAddress] = [:]
+        var routes: [NodeID: SocketAddress] = [:]
+        /// The address in the hello of each open session, by peer, oldest first.
+        var announced: [NodeID: [(session: UInt64, address: SocketAddress)]] = [:]
         var lastSession: UInt64 = 0
         /// The nodes that are neither served nor called.
         var revoked: Set<NodeID> = []
         var listeners: [any Listener] = []
         var isDraining = false
         var isClosed = false
+
+        /// Chooses the address for the next dial. A running peer knows its address better than a
+        /// record does, which can't be changed without a quorum.
+        func redirect(_ node: NodeID) {
+            guard let peer = self.peers[node],
+                let address = self.routes[node] ?? self.announced[node]?.last?.address
+                    ?? self.addresses[node]
+            else { return }
+            for lane in Lane.allCases { peer.lane(lane).move(to: address) }
+        }
     }
 
     private struct Peer {
@@ -66,7 +88,8 @@ package final class PeerConnections: Peers {
     ) {
         self.context = PeerContext(
             environment: environment, loop: loop, security: identity.security,
-            node: identity.node, cluster: identity.cluster, limits: limits, metrics: metrics,
+            node: identity.node, cluster: identity.cluster, address: identity.address,
+            limits: limits, metrics: metrics,
             log: log.component("peer"))
         self.responder = responder
         self.local = LocalLane(context: self.context, responder: responder)
@@ -133,20 +156,24 @@ package final class PeerConnections: Peers {
 
     /// Sets the addresses of all other nodes. Connections to unlisted nodes are closed. The others
     /// stay open, and use the new address at their next dial.
-    package func setAddresses(_ addresses: [NodeID: SocketAddress]) {
+    ///
+    /// A peer that is connected to this node is dialed at the address that it announced instead.
+    ///
+    /// - Parameter routes: Addresses that take precedence over both, such as those of tunnels.
+    package func setAddresses(
+        _ addresses: [NodeID: SocketAddress], routes: [NodeID: SocketAddress] = [:]
+    ) {
         let closed = self.state.withLock { state -> [Peer] in
             guard !state.isClosed else { return [] }
+            (state.addresses, state.routes) = (addresses, routes)
             var closed: [Peer] = []
             for node in state.peers.keys.sorted() where addresses[node] == nil {
                 if let peer = state.peers.removeValue(forKey: node) { closed.append(peer) }
             }
             for (node, address) in addresses.sorted(by: { $0.key < $1.key })
             where node != self.context.node && !state.revoked.contains(node) {
-                if let known = state.peers[node] {
-                    for lane in Lane.allCases { known.lane(lane).move(to: address) }
-                } else {
-                    state.peers[node] = self.peer(node, at: address)
-                }
+                if state.peers[node] == nil { state.peers[node] = self.peer(node, at: address) }
+                state.redirect(node)
             }
             return closed
         }
@@ -227,13 +254,15 @@ package final class PeerConnections: Peers {
             let session = PeerSession(
                 peer: hello.sender, channel: channel, context: self.context,
                 budget: self.requestBudget, responder: self.responder)
-            guard let number = self.add(session) else { return session.close() }
+            guard let number = self.add(session, at: hello.address) else {
+                return session.close()
+            }
             // The peer is evidently up, so redial it now.
             if let peer = self.state.withLock({ $0.peers[hello.sender] }) {
                 for lane in Lane.allCases { peer.lane(lane).skipBackoff() }
             }
             let failure = await session.run(decoder)
-            self.state.withLock { $0.sessions[number] = nil }
+            self.remove(session: number, of: hello.sender)
             self.context.log.debug(
                 "inbound connection closed",
                 ["peer": hello.sender, "lane": hello.lane, "error": "\(failure)"])
@@ -264,13 +293,26 @@ package final class PeerConnections: Peers {
         }
     }
 
-    private func add(_ session: PeerSession) -> UInt64? {
+    private func add(_ session: PeerSession, at address: SocketAddress?) -> UInt64? {
         self.state.withLock { state in
             guard !state.isClosed else { return nil }
             if state.isDraining { session.drain() }
             state.lastSession += 1
             state.sessions[state.lastSession] = session
+            if let address {
+                state.announced[session.caller.node, default: []].append(
+                    (state.lastSession, address))
+                state.redirect(session.caller.node)
+            }
             return state.lastSession
+        }
+    }
+
+    private func remove(session number: UInt64, of node: NodeID) {
+        self.state.withLock { state in
+            state.sessions[number] = nil
+            state.announced[node]?.removeAll { $0.session == number }
+            state.redirect(node)
         }
     }
 

@@ -10,6 +10,7 @@ struct PeerContext: Sendable {
     let security: any ChannelSecurity
     let node: NodeID
     let cluster: ClusterID
+    let address: SocketAddress?
     let limits: PeerLimits
     let metrics: PeerMetrics
     let log: Logger

@@ -236,9 +236,10 @@ final class PeerLane: Sendable {
                 context.metrics.refusedIdentities.add()
                 throw .wrongPeer(claimed: self.node)
             }
-            let hello = Hello(
+            var hello = Hello(
                 lane: self.lane, sender: context.node, addressee: self.node,
                 cluster: context.cluster)
+            hello.address = context.address
             try await hello.write(to: channel, deadline: deadline)
             let reply = try await Hello.read(from: channel, &decoder, deadline: deadline)
             guard reply == hello.reply else { throw .wrongPeer(claimed: reply.sender) }

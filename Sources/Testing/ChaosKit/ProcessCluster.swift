@@ -18,7 +18,7 @@ package actor ProcessCluster {
         /// The cluster's directory, which must not exist yet.
         package var directory: String
         package var nodeCount = 5
-        /// Extra arguments for `holdfast node`.
+        /// Extra arguments for `holdfast server`.
         package var nodeArguments: [String] = []
 
         package init(program: String, directory: String) {
@@ -123,14 +123,10 @@ package actor ProcessCluster {
         of node: NodeID, to address: @Sendable (NodeID) -> SocketAddress
     ) async throws(ProcessClusterError) {
         let path = self.directory(of: node) + "/identity/node.conf"
-        let peers = self.nodes.map {
-            "\($0)@\($0 == node ? self.peerAddress(of: $0) : address($0))"
-        }
-        let text = try await Self.contents(of: path, self.environment).split(separator: "\n")
-            .map {
-                $0.hasPrefix("peers =") ? "peers = \(peers.joined(separator: ","))\n" : "\($0)\n"
-            }
-            .joined()
+        let routes = self.nodes.filter { $0 != node }.map { "\($0)@\(address($0))" }
+        let kept = try await Self.contents(of: path, self.environment).split(separator: "\n")
+            .filter { !$0.hasPrefix("routes =") }
+        let text = kept.joined(separator: "\n") + "\nroutes = \(routes.joined(separator: ","))\n"
         try await self.write(text, to: path)
     }
 
@@ -158,7 +154,7 @@ package actor ProcessCluster {
         let command = ChildCommand(
             program: "setpriv",
             arguments: [
-                "--pdeathsig", "KILL", self.plan.program, "node", "--identity",
+                "--pdeathsig", "KILL", self.plan.program, "server", "--identity",
                 directory + "/identity", "--data", directory + "/data",
             ] + self.plan.nodeArguments,
             output: .appended(path: log), errors: .appended(path: log))

@@ -50,6 +50,7 @@ import Wire
             .setAccessKeyState(bootstrap.firstAccessKey.id, .disabled), .bootstrap(bootstrap),
             .finishBootstrap, .registerNode(bootstrap.nodes[0]), .allocateIncarnation,
             AnyCommand(SetEdgePorts(EdgePorts(http: 80, https: 443), of: bootstrap.nodes[0].id)),
+            AnyCommand(SetNodeAddress("files.example.com:9201", of: bootstrap.nodes[0].id)),
             .setLayout(SetLayout(expected: .none, layout: bootstrap.layout)),
             .setGroupTable(SetGroupTable(expected: 0, table: bootstrap.groupTable)),
             .addLinkKey(bootstrap.linkKey), .removeLinkKey(id: "link-1"),

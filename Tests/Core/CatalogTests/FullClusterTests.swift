@@ -9,7 +9,8 @@ import Testing
         "SetGrant", "RecordShare", "ConfirmNotice", "HideShare", "ChangeDriveLink",
         "SetMembership", "SetTeamMember", "ChangeUser", "SetPassword", "InviteUser",
         "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseLinkEpoch",
-        "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "FenceWriter",
+        "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "SetNodeAddress",
+        "FenceWriter",
     ]
     private static let removingVerbs = [
         "Delete", "Remove", "Revoke", "Purge", "Empty", "Abort", "Expire", "Unlock",

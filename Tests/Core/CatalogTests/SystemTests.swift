@@ -45,6 +45,21 @@ import Wire
         #expect(stored.edgePorts == ports && stored.descriptor.state == .draining)
     }
 
+    @Test(arguments: [
+        ("files.example.com:9201", true), ("[fd00::1]:9201", true), ("files", false),
+        (":9201", false), ("a:65536", false), ("a; script-src *:1", false),
+    ])
+    func `a node sets its own address, if it is well formed`(address: String, isSet: Bool) throws {
+        let group = CatalogGroup(.system)
+        let bootstrap = try Self.bootstrap()
+        try group.apply(operation: .bootstrap(bootstrap))
+        let node = bootstrap.nodes[0]
+        let set = SetNodeAddress(address, of: node.id)
+        #expect(set.proposer == .node(node.id))
+        try group.apply(operation: AnyCommand(set))
+        #expect(try group.view.node(node.id)?.address == (isSet ? address : node.address))
+    }
+
     @Test func `a cluster is bootstrapped once`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()

@@ -104,18 +104,20 @@ class Cluster:
             wait_for(what, lambda: condition(f"http://{edge}"))
 
     def setting(self, node, name):
-        """A value from the node's `node.conf`, such as the address of `https` or `admin`."""
-        lines = (self.directory / f"node-{node}/identity/node.conf").read_text().splitlines()
+        """A value from the node's configuration, such as the address of `https` or `admin`."""
+        running = self.directory / f"node-{node}/identity/running.conf"
+        lines = (running if running.exists() else running.with_name("node.conf")).read_text().splitlines()
         return next(line.split(" = ")[1] for line in lines if line.startswith(f"{name} = "))
 
     def start(self, *nodes):
         """Starts nodes, and waits until they are ready."""
         for node in nodes:
             home = self.directory / f"node-{node}"
+            options = (home / "options").read_text().split() if (home / "options").exists() else []
             with open(home / "log", "ab") as log:
                 self.processes[node] = subprocess.Popen(
-                    [PROGRAM, "node", "--identity", home / "identity", "--data", home / "data",
-                     *self.node_options], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                    [PROGRAM, "server", "--identity", home / "identity", "--data", home / "data",
+                     *options, *self.node_options], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         for node in nodes:
             wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)
 

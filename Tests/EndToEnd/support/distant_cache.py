@@ -118,8 +118,8 @@ class ClusterWithCache(Cluster):
             self.admin("node", "add", "--roles", "cache", "--host", "127.0.0.2")
             self.configure("--networks", "127.0.0.0/8")
             path = self.directory / f"node-{self.cache}/identity/node.conf"
-            path.write_text(re.sub(
-                r"(?<=@)127\.0\.0\.1:\d+", lambda address: self.line.to(address[0]), path.read_text()))
+            routes = ",".join(f"{node}@{self.line.to(self.setting(node, 'peer'))}" for node in self.nodes)
+            path.write_text(f"{path.read_text()}routes = {routes}\n")
             self.start(self.cache)
             self.cache_url = f"http://{self.setting(self.cache, 'edge')}"
             self.wait_until_assigned(self.add_user())

@@ -160,13 +160,13 @@ extension ClusterTests {
                 #expect(try await script("down", "--wipe").contains("all nodes are stopped"))
                 #expect(!FileManager.default.fileExists(atPath: directory))
 
-                // With several hosts, each node gets its own address.
+                // With several hosts, each node gets its own address, and the same ports.
                 let hosts = "10.0.0.1,10.0.0.2,10.0.0.3"
                 _ = try await fixture.holdfast(
                     ["init", "--dir", directory, "--nodes", "3", "--host", hosts])
                 let second = try String(
                     contentsOfFile: directory + "/node-2/identity/node.conf", encoding: .utf8)
-                #expect(second.contains("https = 10.0.0.2:9402\nadmin = 127.0.0.1:9102\n"))
+                #expect(second.contains("https = 10.0.0.2:9401\nadmin = 127.0.0.1:9101\n"))
             } catch {
                 _ = try await script("down")
                 throw error

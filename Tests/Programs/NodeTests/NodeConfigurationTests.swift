@@ -32,6 +32,13 @@ import Testing
         #expect(configuration.voters == [NodeID(1), NodeID(2), NodeID(3)])
     }
 
+    @Test func `routes are optional`() throws {
+        let text = Self.text + "routes = 3@tunnel:7000\n"
+        let configuration = try NodeConfiguration(text: text)
+        #expect(configuration.routes == [NodeID(3): SocketAddress(host: "tunnel", port: 7000)])
+        #expect(configuration.text == text)
+    }
+
     @Test func `whitespace, comments and CRLF are ignored`() throws {
         let loose =
             "# a comment\r\n\r\n"
@@ -48,6 +55,8 @@ import Testing
             #expect(throws: NodeConfiguration.Failure.repeatedName(name)) {
                 try NodeConfiguration(text: Self.text + line)
             }
+            // The only node of a cluster has no peers.
+            guard name != "peers" else { continue }
             #expect(throws: NodeConfiguration.Failure.invalid(name: name, value: "")) {
                 try NodeConfiguration(text: self.text(name, ""))
             }
@@ -78,8 +87,6 @@ import Testing
     }
 
     @Test(arguments: [
-        ("peers", "1@127.0.0.1:9201,3@10.0.0.3:9203"),
-        ("peers", "1@127.0.0.1:9201,2@127.0.0.1:9999,3@10.0.0.3:9203"),
         ("voters", "1,2,2"), ("voters", "1,2,4"), ("roles", "store,edge"), ("groups", "0,1,1"),
         ("groups", "1,2"),
     ])

@@ -52,12 +52,14 @@ extension EdgeFailure {
         _ error: HTTPClientError, at edge: EdgeAddress, subject: String
     ) throws(FileClientError) {
         switch error {
-        case .connection(.refused), .connection(.unreachable): self = .unreachable
+        case .connection(.refused), .connection(.unreachable), .connection(.unknownHost):
+            self = .unreachable
         case .connection(.insecure(let reason)): self = .untrusted(reason: reason)
         case .connection(.deadlineExceeded), .connection(.unresponsive), .deadlineExceeded:
             self = .timedOut
         case .connection(.reset), .connection(.closed), .connection(.endedEarly),
-            .connection(.addressInUse), .connection(.system), .responseTruncated,
+            .connection(.addressInUse), .connection(.privilegedPort), .connection(.notLocal),
+            .connection(.system), .responseTruncated,
             .tooManyWaiting, .abandoned:
             self = .broken
         case .responseRefused: throw .malformedResponse(subject: subject)

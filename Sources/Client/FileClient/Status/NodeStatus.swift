@@ -221,7 +221,7 @@ package struct StatusClient: Sendable {
                 request, to: HTTPEndpoint(address), deadline: self.loop.now + Self.timeout)
             status = response.head.status
             body = try await response.collect(limit: Self.maxResponseBytes)
-        } catch .connection(.refused), .connection(.unreachable) {
+        } catch .connection(.refused), .connection(.unreachable), .connection(.unknownHost) {
             throw .unreachable
         } catch .responseRefused, .responseTooLarge {
             throw .malformed

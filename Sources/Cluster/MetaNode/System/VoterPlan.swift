@@ -7,7 +7,7 @@ import Primitives
 /// Voters stay unless they are drained or removed. A group with too few voters gets new ones from
 /// its least represented zone, and never loses its last. An even number of voters is kept, since it
 /// is no worse than one fewer. A voter that has long been unreachable is replaced if a reachable
-/// spare exists.
+/// spare exists. When groups gain voters, their leaderships are spread over them.
 package enum VoterPlan {
     /// Five voters tolerate two failures. More would slow down every write.
     package static let maxVoters = 5
@@ -28,11 +28,16 @@ package enum VoterPlan {
         let groups = table.groups.map { group in
             let voters = Self.voters(after: group.voters, of: able, silent)
             var leader = group.preferredLeader
-            if let former = leader, !voters.contains(former) {
-                leader = voters.min {
-                    (leaderships[$0, default: 0], $0) < (leaderships[$1, default: 0], $1)
+            let idlest = voters.min {
+                (leaderships[$0, default: 0], $0) < (leaderships[$1, default: 0], $1)
+            }
+            if let former = leader, let idlest {
+                let surplus = leaderships[former, default: 0] - leaderships[idlest, default: 0]
+                if !voters.contains(former) || (voters.count > group.voters.count && surplus > 1) {
+                    leader = idlest
+                    leaderships[former, default: 0] -= 1
+                    leaderships[idlest, default: 0] += 1
                 }
-                if let leader { leaderships[leader, default: 0] += 1 }
             }
             return GroupDescriptor(id: group.id, voters: voters, preferredLeader: leader)
         }

@@ -126,6 +126,7 @@ package enum CommandTable {
         FinishBootstrap.self,
         RegisterNode.self,
         SetEdgePorts.self,
+        SetNodeAddress.self,
         AllocateIncarnation.self,
         SetLayout.self,
         SetGroupTable.self,

@@ -6,7 +6,7 @@ internal import Wire
 package struct NodeRecord: Equatable, Sendable {
     package private(set) var descriptor: NodeDescriptor
     /// The node's peer address, as `host:port`. A cache node doesn't listen on it.
-    package let address: String
+    package internal(set) var address: String
     package let roles: NodeRoles
     /// The ports that the node's edge last listened on, or `nil` if it has never run one.
     package internal(set) var edgePorts: EdgePorts?

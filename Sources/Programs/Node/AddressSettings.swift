@@ -1,0 +1,78 @@
+import IORuntime
+import Primitives
+import Signing
+
+/// The settings for where a node listens and what others dial. Each part that is `nil` keeps its
+/// value from `node.conf`.
+package struct AddressSettings: Equatable, Sendable {
+    /// A host, a port, both or neither.
+    package struct Override: Equatable, Sendable {
+        var host: String?
+        var port: UInt16?
+
+        func applied(to address: SocketAddress) -> SocketAddress {
+            SocketAddress(host: self.host ?? address.host, port: self.port ?? address.port)
+        }
+    }
+
+    package static let defaultHTTPS = SocketAddress(host: "0.0.0.0", port: 9401)
+    package static let defaultPeer = SocketAddress(host: "0.0.0.0", port: 9201)
+    package static let defaultHTTP = SocketAddress(host: "127.0.0.1", port: 9001)
+    package static let defaultAdmin = SocketAddress(host: "127.0.0.1", port: 9101)
+
+    var advertised = Override()
+    var https = Override()
+    var peer = Override()
+    var http = Override()
+    var admin = Override()
+
+    /// Returns the configuration to run with.
+    ///
+    /// - Parameter machine: The machine's name. Peers dial it if nothing else names a host.
+    package func applied(to stored: NodeConfiguration, machine: String) -> NodeConfiguration {
+        var configuration = stored
+        configuration.https = self.https.applied(to: stored.https)
+        configuration.peer = self.peer.applied(to: stored.peer)
+        configuration.edge = self.http.applied(to: stored.edge)
+        configuration.admin = self.admin.applied(to: stored.admin)
+        let listed = stored.peers[stored.node]
+        // Containers and some machines have names that DNS doesn't allow.
+        let fallback = listed?.host ?? (Self.isHost(machine) ? machine : "localhost")
+        let isBound = !configuration.peer.isWildcard && (listed == nil || self.peer.host != nil)
+        configuration.peers[stored.node] = self.advertised.applied(
+            to: SocketAddress(
+                host: isBound ? configuration.peer.host : fallback,
+                port: self.peer.port ?? listed?.port ?? stored.peer.port))
+        return configuration
+    }
+
+    /// Whether `text` is a lower-case host name or IP address that other machines could dial.
+    package static func isHost(_ text: String) -> Bool {
+        // With its port, it must fit in a node's record.
+        text.utf8.count <= 240 && !SocketAddress(host: text, port: 0).isWildcard
+            && (NodeSetting.isHostName(text) || IPAddress(text) != nil)
+    }
+}
+
+extension AddressSettings.Override {
+    /// Parses `[ADDRESS:]PORT`.
+    init?(listener text: String) {
+        let address = SocketAddress(text)
+        guard let port = address?.port ?? UInt16(text), port > 0, address?.isNumeric != false
+        else { return nil }
+        self.init(host: address?.host, port: port)
+    }
+
+    /// Parses `HOST[:PORT]`.
+    init?(advertised text: String) {
+        let text = text.lowercased()
+        if AddressSettings.isHost(text) {
+            self.init(host: text, port: nil)
+        } else {
+            guard let address = SocketAddress(text), address.port > 0,
+                AddressSettings.isHost(address.host)
+            else { return nil }
+            self.init(host: address.host, port: address.port)
+        }
+    }
+}

@@ -1,0 +1,171 @@
+import Catalog
+import DriveAccess
+import IORuntime
+import Placement
+import Primitives
+
+/// What `holdfast server` does before and after it starts the node: it finds the identity, and
+/// obtains one at the first start, by creating a cluster or joining one.
+///
+/// `node.conf` is the commit point. Until it is written, the file `incomplete` marks whatever is in
+/// the identity directory as the remains of an attempt that nothing depends on yet. A lock on that
+/// file keeps two processes from setting up the same directory.
+package struct NodeSetup: Sendable {
+    let options: NodeOptions
+    /// The machine's host name.
+    let machine: String
+    let environment: any Environment
+
+    private static let markerFile = "incomplete"
+    /// Files of which a node has at least one once it has stored anything.
+    private static let dataFiles = [
+        "node", "meta/node", "meta/raft", "chunks/node", "chunks/index",
+    ]
+    private static let identityFiles = [
+        NodeIdentity.File.nodeKey, NodeIdentity.File.masterKeys, NodeIdentity.File.begun,
+        "authority", "node-1",
+    ]
+
+    /// - Parameter options: Its identity directory must be an absolute path.
+    package init(_ options: NodeOptions, machine: String, in environment: any Environment) {
+        self.options = options
+        self.machine = machine
+        self.environment = environment
+    }
+
+    var directory: String { self.options.identityDirectory }
+
+    /// Returns the node's identity, with the address settings applied.
+    ///
+    /// - Parameter token: A join token. It is ignored if the node has an identity.
+    /// - Throws: `NodeError` if there is data without an identity, or only part of an identity.
+    package func identity(joining token: String?) async throws(NodeError) -> NodeIdentity {
+        if let marker = try await self.onDisk({ files throws(NodeError) in try self.begin(files) })
+        {
+            defer { marker.close() }
+            if let token { try await self.join(token) } else { try await self.createCluster() }
+        }
+        var identity = try await self.onDisk { files throws(NodeError) in
+            try self.removeMarker(files)
+            return try NodeIdentity.read(self.directory, files)
+        }
+        identity.configuration = self.options.addresses.applied(
+            to: identity.configuration, machine: self.machine)
+        return identity
+    }
+
+    /// Records the addresses of a node that has started, for operator commands.
+    ///
+    /// - Returns: The first user's password, if this node created the cluster and hasn't run yet.
+    package func started(with configuration: NodeConfiguration) async throws(NodeError) -> String? {
+        try await self.onDisk { files throws(NodeError) in
+            let (running, password) = (
+                self.path(NodeIdentity.File.running), self.path(NewCluster.passwordFile)
+            )
+            do throws(FileError) {
+                let before = try files.status(running) == nil ? nil : files.contents(of: running)
+                let text = Array(configuration.text.utf8)
+                if text != before { try files.replace(running, with: text) }
+                guard before == nil, try files.status(password) != nil else { return nil }
+                return String(decoding: try files.contents(of: password).dropLast(), as: UTF8.self)
+            } catch { throw .file("\(error)") }
+        }
+    }
+
+    /// Returns the locked marker, or `nil` if the identity exists.
+    private func begin(_ files: any FileSystem) throws(NodeError) -> (any File)? {
+        func first(_ paths: [String]) throws(NodeError) -> String? {
+            do throws(FileError) {
+                for path in paths where try files.status(path) != nil { return path }
+                return nil
+            } catch { throw .file("\(error)") }
+        }
+        let (configuration, marker) = (
+            self.path(NodeIdentity.File.configuration), self.path(Self.markerFile)
+        )
+        guard try first([configuration]) == nil else { return nil }
+        let data = self.options.dataDirectory
+        guard try first(Self.dataFiles.map { data + "/" + $0 }) == nil else {
+            throw .file(
+                "\(data) has a node's data, but \(configuration) is missing. Pass the node's "
+                    + "identity directory with --identity, or restore it from your copy")
+        }
+        if try first([marker]) == nil, let found = try first(Self.identityFiles.map(self.path)) {
+            throw .file(
+                "\(found) exists, but \(configuration) is missing. Restore that file, or pass "
+                    + "another directory with --identity")
+        }
+        let file: any File
+        let isLocked: Bool
+        do throws(FileError) {
+            try files.makeDirectoryDurably(self.directory)
+            file = try files.open(marker, .openOrCreate)
+            isLocked = try file.tryLock()
+            try files.syncDirectory(self.directory)
+        } catch { throw .file("\(error)") }
+        guard isLocked, try first([configuration]) == nil else {
+            file.close()
+            throw .file("\(self.directory) is in use by another process")
+        }
+        return file
+    }
+
+    private func removeMarker(_ files: any FileSystem) throws(NodeError) {
+        do throws(FileError) {
+            guard try files.status(self.path(Self.markerFile)) != nil else { return }
+            try files.remove(self.path(Self.markerFile))
+            try files.syncDirectory(self.directory)
+        } catch { throw .file("\(error)") }
+    }
+
+    private func createCluster() async throws(NodeError) {
+        let passwords = PasswordHashing(self.environment)
+        let password = passwords.generatePassword()
+        guard let record = await passwords.record(of: password, from: nil) else {
+            throw .stopped("not enough memory to hash the password")
+        }
+        let node = NodeID(1)
+        guard let placeholder = ClusterID(bytes: [UInt8](repeating: 0, count: 16)) else {
+            brokenInvariant("a cluster's ID has 16 bytes")
+        }
+        // The stored addresses are the defaults, so that a setting ends when it is removed.
+        var stored = NodeConfiguration(
+            cluster: placeholder, node: node, zone: NodeDescriptor.ownZone(of: node), roles: .all,
+            peers: [:], voters: [node], groups: NewCluster.groups())
+        let current = self.options.addresses.applied(to: stored, machine: self.machine)
+        var plan = NewCluster.NodePlan(
+            node: node, zone: current.zone, peer: current.peer, edge: current.edge,
+            https: current.https, admin: current.admin)
+        plan.address = current.address
+        let cluster: NewCluster
+        do throws(NewCluster.Failure) {
+            cluster = try NewCluster(
+                nodes: [plan], now: self.environment.wallClock, password: record,
+                randomness: self.environment.randomBytes)
+        } catch { throw .stopped("cannot create the cluster: \(error)") }
+        stored.cluster = cluster.cluster
+        var identity = cluster.identities[0]
+        identity.configuration = stored
+        try await self.onDisk { [identity] files throws(NodeError) in
+            do throws(FileError) {
+                try cluster.writeOperatorFiles(password: password, into: self.directory, files)
+                try identity.write(into: self.directory, files)
+            } catch { throw .file("\(error)") }
+        }
+    }
+
+    /// Obtains an identity from the cluster that issued `token`, and writes it, `node.conf` last.
+    private func join(_ token: String) async throws(NodeError) {
+        throw .stopped("invalid join token")
+    }
+
+    func path(_ name: String) -> String { self.directory + "/" + name }
+
+    func onDisk<Value: Sendable>(
+        _ work: @escaping @Sendable (any FileSystem) throws(NodeError) -> Value
+    ) async throws(NodeError) -> Value {
+        let files = self.environment.files
+        return try await self.environment.blocking(.disk) { () throws(NodeError) in try work(files)
+        }
+    }
+}

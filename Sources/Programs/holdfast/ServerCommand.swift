@@ -1,0 +1,161 @@
+import Cryptography
+import EdgeNode
+import Gateway
+import IORuntime
+import Node
+import Primitives
+import RocksStore
+import Settings
+import Synchronization
+import Telemetry
+
+/// `holdfast server`: runs one node of a cluster.
+struct ServerCommand {
+    static let subcommand = Subcommand(
+        name: "server", summary: "run a node; create the identities of several nodes",
+        help: """
+            Usage: holdfast server --data DIR [--join TOKEN] [OPTIONS]
+
+            Run a node, logging to standard error. The first start creates a one-node
+            cluster and prints its address and password, or joins a cluster. On SIGTERM or
+            SIGINT, the node hands over its leaderships and finishes its requests within 10
+            seconds. A second signal stops it immediately.
+
+              --data DIR      where the node stores its data
+              --identity DIR  where it keeps its keys (default: identity in the --data DIR)
+              --join TOKEN    join the cluster for which holdfast node add printed TOKEN
+            \(NodeSettingGroup.general.optionsHelp)
+
+            Each option has an environment variable, such as HOLDFAST_THREADS. More options:
+            \(HelpText.wrap("holdfast help " + Self.topics, indent: 2).joined(separator: "\n"))
+
+            """,
+        parser: OptionParser(values: ["identity", "data", "join"] + NodeSetting.all.map(\.name)),
+        loopCount: { ServerCommand.loopCount($0) },
+        run: { options, environment async throws(CommandError) in
+            try await ServerCommand(options).run(in: environment)
+            return 0
+        })
+
+    private static let topics = HelpTopic.nodeSettings.map(\.name).joined(separator: " | ")
+
+    /// Shuts the running node down by a deadline.
+    private typealias Stop = @Sendable (Instant) async -> Void
+
+    private static let drainTimeout: Duration = .seconds(10)
+    /// The additional time allowed for closing the stores after draining.
+    private static let closeTimeout: Duration = .seconds(5)
+
+    private let options: NodeOptions
+    private let token: String?
+
+    init(_ parsed: ParsedOptions) throws(CommandError) {
+        let sources = SettingSources(
+            options: parsed, variables: ProgramEnvironment.variables)
+        do throws(SettingsError) {
+            let data = try sources.require("data").value
+            let identity = sources.find("identity")?.value ?? data + "/identity"
+            var options = NodeOptions(
+                identityDirectory: InitCommand.absolute(identity), dataDirectory: data)
+            options.commit = buildCommit
+            try options.read(sources)
+            self.options = options
+        } catch { throw .settings(error) }
+        self.token = sources.find("join")?.value
+    }
+
+    /// Returns the number of event loops, which is needed before the command runs. Invalid settings
+    /// are ignored here, and reported by `init`.
+    static func loopCount(_ parsed: ParsedOptions) -> Int {
+        var options = NodeOptions(identityDirectory: "", dataDirectory: "")
+        options.threadCount = min(options.threadCount, ProgramEnvironment.processorCount)
+        try? options.read(SettingSources(options: parsed, variables: ProgramEnvironment.variables))
+        return options.threadCount
+    }
+
+    /// Returns after the node has shut down.
+    func run(in environment: RealEnvironment) async throws(CommandError) {
+        ProgramEnvironment.keepNewFilesPrivate()
+        ResourceLimits.raiseDescriptorLimit()
+        let signals: SignalStream
+        do throws(StreamError) {
+            signals = try await environment.catchSignals([.terminate, .interrupt])
+        } catch { throw .failed("cannot install signal handlers: \(error)") }
+        defer { signals.close() }
+        let running = Mutex<Stop?>(nil)
+        let end = environment.loops[0].spawn {
+            _ = await signals.next()
+            // Exiting is safe: the node hasn't acknowledged anything, and its files are crash-safe.
+            guard let stop = running.withLock({ $0 }) else {
+                environment.terminate(status: 1, reason: "stopped by a signal while starting")
+            }
+            Self.limitDrain(signals, environment)
+            await stop(environment.now + Self.drainTimeout)
+        }
+        let stop = try await self.start(in: environment)
+        running.withLock { $0 = stop }
+        await end.finished()
+    }
+
+    private func start(in environment: RealEnvironment) async throws(CommandError) -> Stop {
+        let setup = NodeSetup(self.options, machine: ProgramEnvironment.hostName, in: environment)
+        do throws(NodeError) {
+            let identity = try await setup.identity(joining: self.token)
+            let stop = try await self.start(identity, in: environment)
+            let password = try await setup.started(with: identity.configuration)
+            self.printWelcome(identity.configuration, password: password)
+            return stop
+        } catch { throw .failed("\(error)") }
+    }
+
+    private func start(
+        _ identity: NodeIdentity, in environment: RealEnvironment
+    ) async throws(NodeError) -> Stop {
+        let security: NodeSecurity
+        do throws(CertificateError) { security = try NodeSecurity(identity) } catch {
+            throw .identity(path: self.options.identityDirectory, reason: "\(error)")
+        }
+        let stores = RocksStoreFactory()
+        if identity.configuration.roles.contains(.cache) {
+            let process = try await CacheNodeProcess(
+                identity, self.options, security: security, in: environment, stores: stores)
+            return { await process.stop(by: $0) }
+        }
+        let node = try await Node.start(
+            identity, self.options, security: security, in: environment, stores: stores)
+        return { await node.stop(by: $0) }
+    }
+
+    private func printWelcome(_ configuration: NodeConfiguration, password: String?) {
+        guard configuration.roles.contains(.edge) else { return }
+        let https = ShellVariables.Listeners(configuration).https.description
+        let own = "https://" + (https.hasSuffix(":443") ? String(https.dropLast(4)) : https)
+        OutputLine.write(
+            "Holdfast is at \(self.options.edge.publicURL?.description ?? own), and on this "
+                + "machine at http://\(configuration.edge.local)")
+        guard let password else { return }
+        let directory = self.options.identityDirectory
+        OutputLine.write(
+            """
+              username  \(NewCluster.administrator)
+              password  \(password)
+            Browsers warn until you install a certificate, or they trust \(directory)/ca.pem.
+            Keep a copy of \(directory) in a safe place: your files can't be read without it.
+            """)
+    }
+
+    /// Terminates the process if draining takes too long or a second signal arrives. This is safe,
+    /// because acknowledged writes survive a crash.
+    private static func limitDrain(_ signals: SignalStream, _ environment: RealEnvironment) {
+        let loop = environment.loops[0]
+        loop.spawn {
+            guard await signals.next() != nil else { return }
+            environment.terminate(status: 1, reason: "stopped by a second signal while draining")
+        }
+        loop.spawn {
+            let limit = Self.drainTimeout + Self.closeTimeout
+            do { try await loop.sleep(for: limit) } catch { return }
+            environment.terminate(status: 1, reason: "did not drain within \(limit)")
+        }
+    }
+}
