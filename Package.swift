@@ -178,8 +178,8 @@ let all: [Target] = [
     module(
         "Sources/Edge/S3API",
         """
-        Catalog Cryptography Formats Gateway HTTPSyntax HTTPTransport ObjectAccess Primitives
-        Signing Wire
+        Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport ObjectAccess
+        Primitives Signing Wire
         """),
     module(
         "Sources/Edge/SignedURLs",
@@ -228,8 +228,8 @@ let all: [Target] = [
         "Sources/Programs/holdfast",
         """
         CThumbnail Catalog ChunkStore Cryptography DriveAccess EdgeNode FileClient Formats Gateway
-        IORuntime Node OrderedStorage Primitives RocksStore Settings Signing SyncAgent SyncPlan
-        Telemetry
+        IORuntime Node OrderedStorage Primitives RocksStore Settings Signing StoreNode SyncAgent
+        SyncPlan Telemetry
         """),
 
     module(
@@ -323,8 +323,8 @@ let all: [Target] = [
     tests(
         "Tests/Edge/CacheNodeTests",
         """
-        CacheNode Catalog Cryptography Formats Gateway HTTPSyntax HTTPTransport IORuntime Node
-        ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation Telemetry Wire
+        CacheNode Catalog Cryptography EdgeNode Formats Gateway HTTPSyntax HTTPTransport IORuntime
+        Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation Telemetry Wire
         """),
     tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess Primitives"),
     tests(

@@ -1621,7 +1621,7 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [time, action, username, name, changes, file_id, count, address, session]
+                      required: [time, action, username, name, description, changes, details, file_id, count, address, session]
                       properties:
                         time: {type: string, format: date-time}
                         action:
@@ -1630,9 +1630,18 @@ paths:
                             [read, created, changed, moved, deleted, permanentlyDeleted, shared, unshared, linkCreated,
                              linkDeleted, linkChanged, linkCopied, signedIn, passwordChanged, userChanged, userRemoved,
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
-                             memberRemoved, driveTransferred, versionsDeleted, lockBroken]
+                             memberRemoved, driveTransferred, versionsDeleted, lockBroken, renamed, restored,
+                             signInFailed]
                         username: {type: string}
                         name: {type: string, description: The name of the file or account at that time}
+                        description: {type: string, example: Shared “photos” with anna as editor}
+                        details:
+                          type: object
+                          description: >
+                            What changed, as far as it applies: `user`, `role`, `previousRole`, `previousName`,
+                            `previousFolder`, `folder`, `replaced`, `changed`, `label`, `expires`, `password`,
+                            `maxDownloads`, `twoFactor`, `quota` and `reason`. A setting that was removed is `none`.
+                          additionalProperties: {type: string}
                         changes:
                           type: array
                           description: What an administrator changed in the account
@@ -1640,7 +1649,7 @@ paths:
                             type: string
                             enum: [created, promoted, demoted, disabled, enabled, profile, quota, buckets]
                         file_id: {type: string, nullable: true}
-                        count: {type: integer, description: Reads of a file within an hour are counted together}
+                        count: {type: integer, description: Reads of a file within 10 seconds are counted together}
                         address: {type: string, description: The client's address}
                         session: {type: string, description: The label of the session or link}
         default: {$ref: "#/components/responses/Problem"}

@@ -1,4 +1,5 @@
 import Primitives
+import Synchronization
 
 /// The severity of a log line.
 package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
@@ -10,6 +11,11 @@ package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
     case warning
     /// A problem that needs an operator.
     case error
+
+    package init?(name: String) {
+        guard let level = Self.allCases.first(where: { $0.name == name }) else { return nil }
+        self = level
+    }
 
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
 
@@ -31,8 +37,14 @@ package struct Logger: Sendable {
     /// Longer values are truncated to this many bytes of UTF-8.
     package static let fieldLimitBytes = 4_096
 
+    /// The minimum level, which a logger shares with its copies.
+    private final class Threshold: Sendable {
+        let rawValue: Atomic<Int>
+        init(_ level: LogLevel) { self.rawValue = Atomic(level.rawValue) }
+    }
+
     private let component: String
-    private let minimum: LogLevel
+    private let minimum: Threshold
     private let clock: @Sendable () -> Timestamp
     private let sink: @Sendable (String) -> Void
     private let fields: [(key: String, value: String)]
@@ -46,11 +58,11 @@ package struct Logger: Sendable {
         component: String, minimum: LogLevel = .info, clock: @escaping @Sendable () -> Timestamp,
         sink: @escaping @Sendable (String) -> Void
     ) {
-        self.init(component, minimum, clock, sink, [])
+        self.init(component, Threshold(minimum), clock, sink, [])
     }
 
     private init(
-        _ component: String, _ minimum: LogLevel, _ clock: @escaping @Sendable () -> Timestamp,
+        _ component: String, _ minimum: Threshold, _ clock: @escaping @Sendable () -> Timestamp,
         _ sink: @escaping @Sendable (String) -> Void, _ fields: [(key: String, value: String)]
     ) {
         self.component = component
@@ -63,6 +75,19 @@ package struct Logger: Sendable {
     /// A logger that discards its output.
     package static let silent = Logger(
         component: "", minimum: .error, clock: { Timestamp(milliseconds: 0) }, sink: { _ in })
+
+    /// The minimum level. Setting it also affects all copies of the logger.
+    package var level: LogLevel {
+        get { LogLevel(rawValue: self.minimum.rawValue.load(ordering: .relaxed)) ?? .info }
+        nonmutating set { self.minimum.rawValue.store(newValue.rawValue, ordering: .relaxed) }
+    }
+
+    package func isEnabled(_ level: LogLevel) -> Bool { level >= self.level }
+
+    /// Returns a copy of the logger with a minimum level of its own.
+    package func fixed(at level: LogLevel) -> Logger {
+        Logger(self.component, Threshold(level), self.clock, self.sink, self.fields)
+    }
 
     /// Returns a copy of the logger for another component.
     package func component(_ name: String) -> Logger {
@@ -108,15 +133,22 @@ package struct Logger: Sendable {
         _ level: LogLevel, _ message: @autoclosure () -> String,
         _ fields: @autoclosure () -> KeyValuePairs<String, any CustomStringConvertible> = [:]
     ) {
-        guard level >= self.minimum else { return }
+        guard self.isEnabled(level) else { return }
+        self.write(level, message(), fields().map { ($0.key, $0.value.description) })
+    }
+
+    /// Writes a line whose level the caller has checked with `isEnabled`.
+    package func write(_ level: LogLevel, _ message: String, _ fields: [(String, String)]) {
         var line = "time=\(Self.text(self.clock())) level=\(level.name) component="
         Self.append(self.component, to: &line)
         line += " message="
-        Self.append(message(), to: &line)
-        let all = self.fields + fields().map { ($0.key, $0.value.description) }
+        Self.append(message, to: &line)
+        let all: [(key: String, value: String)] = self.fields + fields
         for (key, value) in all.sorted(by: { $0.key < $1.key }) {
             line += " "
-            line += String(String.UnicodeScalarView(key.unicodeScalars.map(Self.keyScalar)))
+            line +=
+                Self.isPlain(key)
+                ? key : String(String.UnicodeScalarView(key.unicodeScalars.map(Self.keyScalar)))
             line += "="
             Self.append(value, to: &line)
         }
@@ -128,16 +160,18 @@ package struct Logger: Sendable {
         scalar.value > 0x20 && scalar.value < 0x7f && scalar != "=" && scalar != "\"" ? scalar : "_"
     }
 
+    private static func isPlain(_ text: String) -> Bool {
+        text.utf8.allSatisfy {
+            $0 > 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "=") && $0 != UInt8(ascii: "\"")
+                && $0 != UInt8(ascii: "\\")
+        }
+    }
+
     /// Appends a value, quoting it if necessary. Quotes, line breaks and terminal control
     /// characters are escaped.
     private static func append(_ value: String, to line: inout String) {
         let cut = Self.cut(value)
-        let isPlain =
-            !cut.isEmpty
-            && cut.unicodeScalars.allSatisfy {
-                $0.value > 0x20 && $0.value < 0x7f && $0 != "=" && $0 != "\"" && $0 != "\\"
-            }
-        if isPlain {
+        if !cut.isEmpty, Self.isPlain(cut) {
             line += cut
             return
         }

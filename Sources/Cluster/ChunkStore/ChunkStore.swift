@@ -50,6 +50,8 @@ package actor ChunkStore {
 
     package nonisolated let counters: Counters
 
+    package nonisolated var directory: String { self.settings.directory }
+
     /// Opens or creates a store, and indexes any records that the index lacks.
     ///
     /// - Parameter clock: The source of chunk timestamps. Defaults to the wall clock.

@@ -74,6 +74,7 @@ package enum CallTable {
                 ],
                 commands: CommandTable.commands(proposedBy: .metaNode)),
 
+            Row(callers: .operator, kinds: [StoreCallKind.scrub]),
             Row(callers: .operator, commands: CommandTable.commands(proposedBy: .operator)),
         ]
     }

@@ -87,7 +87,7 @@ extension Janitor {
         let name = copy.key.name
         var attempt = Attempt()
         var reassembly = ChunkReassembly()
-        var isUnreadable = false
+        var (isUnreadable, isCorrupt) = (false, false)
         switch await self.store.copy(of: name, fromDevice: true) {
         case (.found(_, let bad), let body) where bad.isEmpty:
             self.counters.copiesVerified.add()
@@ -97,7 +97,9 @@ extension Janitor {
         // Keep the intact frames, since every other copy may be damaged too.
         case (.found(let frames, let bad), let body):
             _ = reassembly.add(frames, bad: bad, body: [body])
-        case (.missing, _): break
+            isCorrupt = true
+        // A record with a corrupt header reads as missing.
+        case (.missing, _): isCorrupt = await self.store.check(name) != .missing
         case (.device, _): isUnreadable = true
         }
         // Don't fetch a chunk that cannot be stored.
@@ -116,6 +118,9 @@ extension Janitor {
             guard let whole = reassembly.add(frames, bad: bad, body: answer.body) else { continue }
             let put = PutChunkRequest(name: name, slot: copy.key.slot, frames: reassembly.frames)
             attempt.isMade = await self.store(put, whole, inPlaceOfUnreadable: isUnreadable)
+            if attempt.isMade, isCorrupt || isUnreadable {
+                self.logger.info("repaired a bad chunk", ["chunk": "\(name)", "source": source])
+            }
             return attempt
         }
         self.failed("no holder could supply the chunk", "\(name) from \(copy.sources)")

@@ -8,7 +8,7 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Reconciles a store's contents with the catalog, in three background loops.
+/// Reconciles a store's contents with the catalog, in four background loops.
 ///
 /// *The pull* asks every data group for this node's deletions, performs them durably and confirms
 /// them. Then it repairs the node's pending copies. The two never overlap; see `ChunkRepair`.
@@ -16,10 +16,11 @@ import Telemetry
 /// loses any.
 ///
 /// *The scan* looks up the store's chunks in the catalog at a bounded rate, and reports old copies
-/// that no row lists. The group decides about them, and any deletion arrives through the pull. The
-/// scan also scrubs the chunks that are due.
+/// that no row lists. The group decides about them, and any deletion arrives through the pull.
 ///
 /// *The holdings check* goes the other way, and finds listed chunks that the disk has lost.
+///
+/// *The scrub* reads every chunk, and finds those that the disk has corrupted.
 ///
 /// Only a group can order a deletion; an edge, a peer or an operator cannot. A faulty store can
 /// harm only its own copies.
@@ -31,6 +32,7 @@ package final class Janitor: Sendable {
     let settings: JanitorSettings
     package let counters: JanitorCounters
     let logger: Logger
+    let scrubs = Mutex(ScrubStatus())
     private let loops = Mutex<[SpawnedTask]>([])
 
     var node: NodeID { self.cluster.node }
@@ -49,7 +51,7 @@ package final class Janitor: Sendable {
         self.logger = logger
     }
 
-    /// Starts the loops. They idle until the node has joined its cluster.
+    /// Starts the loops. All but the scrub idle until the node has joined its cluster.
     package func start() {
         var jitter = SeededGenerator(
             seed: self.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
@@ -61,7 +63,8 @@ package final class Janitor: Sendable {
         let holdings = self.loop.spawn {
             await self.checkHoldings(SeededGenerator(seed: holdingsSeed))
         }
-        self.loops.withLock { $0 = [pull, scan, holdings] }
+        let scrub = self.loop.spawn { await self.scrub() }
+        self.loops.withLock { $0 = [pull, scan, holdings, scrub] }
     }
 
     /// Stops the loops and waits until they no longer use the store.
@@ -162,31 +165,23 @@ package final class Janitor: Sendable {
 
     private func scan(_ jitter: SeededGenerator) async {
         var jitter = jitter
-        var scrubbed: Timestamp?
         while true {
             let pause = Self.spread(self.settings.scanPeriod, &jitter)
             do { try await self.loop.sleep(for: pause) } catch { return }
             guard self.cluster.incarnation != nil else { continue }
-            let now = self.cluster.clock.verdict.boundedTime
-            guard await self.scanOnce(scrubbingSince: scrubbed, until: now) else { return }
-            scrubbed = now ?? scrubbed
+            guard await self.scanOnce() else { return }
         }
     }
 
-    /// Scans all chunks once, and scrubs those due between the starts of the previous scan and this
-    /// one. Returns `false` if cancelled. The times are `nil` if cluster time was unknown.
-    private func scanOnce(
-        scrubbingSince since: Timestamp?, until now: Timestamp?
-    ) async -> Bool {
+    /// Scans all chunks once. Returns `false` if cancelled.
+    private func scanOnce() async -> Bool {
         var after: ChunkName?
         var surplus = 0
         while true {
             do throws(JanitorError) {
                 let rows = try await self.inventory(after: after)
                 guard let last = rows.last else { break }
-                let found = try await self.examine(rows)
-                if let since, let now { try await self.scrub(rows, since: since, now: now) }
-                surplus += found
+                surplus += try await self.examine(rows)
                 after = last.name
             } catch {
                 // Retry the page instead of skipping it.
@@ -199,26 +194,7 @@ package final class Janitor: Sendable {
         return true
     }
 
-    /// Verifies the chunks that are due, and reports corrupt ones for repair.
-    private func scrub(
-        _ rows: [InventoryRow], since: Timestamp, now: Timestamp
-    ) async throws(JanitorError) {
-        for row in rows
-        where ScrubPlan.isDue(row.name, every: self.settings.scrubPeriod, since: since, now: now) {
-            self.counters.scrubbed.add()
-            switch await self.store.check(row.name) {
-            case .intact, .missing: break
-            case .bad, .device:
-                self.counters.corrupt.add()
-                try await self.reportBadCopy(ChunkKey(slot: row.slot, name: row.name))
-            }
-            let share =
-                Duration.seconds(1) * Int(row.sealedBytes) / self.settings.copyBytesPerSecond
-            do { try await self.loop.sleep(for: share) } catch { return }
-        }
-    }
-
-    private func inventory(after: ChunkName?) async throws(JanitorError) -> [InventoryRow] {
+    func inventory(after: ChunkName?) async throws(JanitorError) -> [InventoryRow] {
         do throws(ChunkStoreError) {
             return try await self.store.inventory(
                 after: after, limit: self.settings.chunksPerStep)

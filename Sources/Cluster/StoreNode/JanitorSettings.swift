@@ -28,8 +28,7 @@ package struct JanitorSettings: Sendable, Equatable {
     package var repairRoundDuration: Duration = .seconds(5)
     /// How long a repair pass runs before it restarts with the most urgent chunks.
     package var repairPassDuration: Duration = .seconds(60)
-    /// The period in which each chunk is verified once. While the node runs, two verifications are
-    /// at most two periods apart.
+    /// The time from the start of one scrub to the start of the next.
     package var scrubPeriod: Duration = .seconds(7 * 86_400)
     /// The delay from startup to the first holdings check.
     package var firstHoldingsCheck: Duration = .seconds(60)

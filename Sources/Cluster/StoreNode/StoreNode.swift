@@ -1,6 +1,6 @@
 // StoreNode is a node's store role. `StoreNode` serves a `ChunkStore` to other nodes, and `Janitor`
 // keeps its contents in step with the catalog by deleting, repairing and scrubbing chunks. Start
-// with these two. `JanitorPlan`, `RepairPass` and `ScrubPlan` hold the janitor's pure decisions.
+// with these two. `JanitorPlan`, `RepairPass` and `ScrubStatus` hold the janitor's pure decisions.
 
 import ChunkProtocol
 import ChunkStore
@@ -14,8 +14,12 @@ import Wire
 /// chunks that it holds.
 package struct StoreNode: Sendable {
     private let store: ChunkStore
+    private let janitor: Janitor?
 
-    package init(store: ChunkStore) { self.store = store }
+    package init(store: ChunkStore, janitor: Janitor? = nil) {
+        self.store = store
+        self.janitor = janitor
+    }
 
     /// The codes with which a store refuses a call. The values are part of the wire protocol.
     package enum Refusal {
@@ -23,7 +27,7 @@ package struct StoreNode: Sendable {
         package static let unknownKind: UInt16 = 0x0202
     }
 
-    /// Handles a `StoreCallKind` call: put, read or copy a chunk, or report the store's status.
+    /// Handles a `StoreCallKind` call: put, read or copy a chunk, report the status, or scrub.
     package func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerReply {
         do throws(FormatError) {
             switch request.kind {
@@ -45,6 +49,9 @@ package struct StoreNode: Sendable {
                 return .response(Self.response(answer.encoded, frames))
             case StoreCallKind.status:
                 return .response(PeerResponse(head: await self.store.status().encoded))
+            case StoreCallKind.scrub:
+                let status = await self.janitor?.scrubStatus(starting: request.head == [1])
+                return .response(PeerResponse(head: (status ?? ScrubStatus()).encoded))
             default:
                 return .refused(
                     code: Refusal.unknownKind,

@@ -12,6 +12,8 @@ package enum StoreCallKind {
     package static let readChunk: UInt16 = 0x0202
     package static let status: UInt16 = 0x0204
     package static let copyChunk: UInt16 = 0x0205
+    /// Returns a `ScrubStatus`. The head `[1]` starts a scrub first.
+    package static let scrub: UInt16 = 0x0206
 }
 
 /// A request to store a chunk, whose encrypted frames follow as the call's body. The store verifies

@@ -7,6 +7,7 @@
 
 import Cryptography
 import EdgeNode
+import Gateway
 import HTTPTransport
 import IORuntime
 import ObjectAccess
@@ -30,7 +31,7 @@ package final class CacheNode: Sendable {
     ///   - diskDirectory: The directory of the disk tier of `blocks`.
     ///   - https: The TLS configuration for clients, or `nil` to serve plain HTTP only.
     package init(
-        _ settings: HTTPServerSettings, environment: any Environment, origin: OriginClient,
+        _ settings: EdgeSettings, environment: any Environment, origin: OriginClient,
         blocks: BlockReader, diskDirectory: String?, https: (any ChannelSecurity)?,
         registry: MetricsRegistry,
         logger: Logger
@@ -42,10 +43,10 @@ package final class CacheNode: Sendable {
             client: LeaseClient(origin: origin, follower: follower, blocks: blocks),
             warming: WarmingBudget(
                 directory: diskDirectory, blocks: blocks, environment: environment),
-            registry: registry, logger: logger)
+            registry: registry, accessLog: AccessLog(isOn: settings.logsAccess, logger: logger))
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(
-                environment, settings: settings, security: security, responder: responder,
+                environment, settings: settings.http, security: security, responder: responder,
                 isLowOnMemory: { blocks.budget.isLowOnMemory })
         }
         self.plain = server(nil)

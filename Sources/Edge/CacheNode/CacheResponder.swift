@@ -42,7 +42,7 @@ final class CacheResponder: HTTPResponder {
     private let environment: any Environment
     private let client: LeaseClient
     private let warming: WarmingBudget
-    private let logger: Logger
+    private let accessLog: AccessLog
     private let commonHeaders: HeaderBlock
     private let compression: CompressionBudget
     /// Indexed by `Outcome`.
@@ -53,12 +53,12 @@ final class CacheResponder: HTTPResponder {
 
     init(
         environment: any Environment, client: LeaseClient, warming: WarmingBudget,
-        registry: MetricsRegistry, logger: Logger
+        registry: MetricsRegistry, accessLog: AccessLog
     ) {
         self.environment = environment
         self.client = client
         self.warming = warming
-        self.logger = logger
+        self.accessLog = accessLog
         self.commonHeaders = APIExchange.commonHeaders(of: client.origin.node)
         self.compression = CompressionBudget(environment)
         self.started = UInt64(clamping: environment.wallClock.milliseconds)
@@ -86,11 +86,12 @@ final class CacheResponder: HTTPResponder {
             return await HealthEndpoints.respond(
                 notReady: isReadiness ? self.notReadyReason : nil, transport)
         }
+        let began = transport.loop.now
         let id = RequestID(
             incarnation: self.started, count: self.requestCount.add(1, ordering: .relaxed).newValue,
             node: self.client.origin.node)
         let exchange = APIExchange(
-            request, transport, id: id, deadline: transport.loop.now + Self.publicTimeout,
+            request, transport, id: id, deadline: began + Self.publicTimeout,
             commonHeaders: self.commonHeaders, bucket: nil, publicURL: nil,
             compression: self.compression)
         var outcome = Outcome.refused
@@ -99,13 +100,7 @@ final class CacheResponder: HTTPResponder {
         }
         if let refusal = exchange.replacement { await Self.refuse(refusal, exchange) }
         self.counters[outcome.rawValue].add()
-        self.logger.debug(
-            "request",
-            [
-                "request": id, "method": request.head.method, "path": request.head.redactedPath,
-                "outcome": "\(outcome)", "client": request.clientAddress,
-                "cause": exchange.cause ?? "-",
-            ])
+        self.accessLog.record(exchange, in: transport.loop.now - began, cache: "\(outcome)")
     }
 
     private func route(
@@ -160,7 +155,8 @@ final class CacheResponder: HTTPResponder {
                 response.close()
                 return try await self.reuse(found, site, exchange, transport)
             }
-            await transport.relay(response, self.environment)
+            let sentBytes = await transport.relay(response, self.environment)
+            exchange.noteRelayed(response.head, sentBytes: sentBytes)
             return .relayed
         }
     }

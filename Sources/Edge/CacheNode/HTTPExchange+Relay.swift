@@ -22,7 +22,10 @@ extension HTTPExchange {
     }
 
     /// Sends the edge's response to the client. If either side fails, the other is cut off too.
-    func relay(_ response: HTTPClientResponse, _ environment: any Environment) async {
+    ///
+    /// - Returns: The number of body bytes sent.
+    func relay(_ response: HTTPClientResponse, _ environment: any Environment) async -> UInt64 {
+        var sentBytes: UInt64 = 0
         let head = response.head
         var headers = HeaderBlock(relaying: head.headers) { !$0.elementsEqual("date".utf8) }
         defer { response.close() }
@@ -30,17 +33,20 @@ extension HTTPExchange {
             if let upstream = response.switchToWebSocket(environment) {
                 defer { upstream.close() }
                 headers.addChecked("Upgrade", "websocket")
-                return try await self.switchToWebSocket(headers).splice(with: upstream)
+                try await self.switchToWebSocket(headers).splice(with: upstream)
+                return 0
             }
             headers.addChecked("Cache-Status", CacheStatus.bypass.description)
             try self.start(
                 OutgoingResponse(head.status, headers: headers), length: head.contentLength)
             while case let piece = try await response.read(upTo: Self.pieceBytes), !piece.isEmpty {
                 try await self.write(piece)
+                sentBytes += UInt64(piece.count)
             }
             try self.finish()
         } catch {
             self.abort()
         }
+        return sentBytes
     }
 }

@@ -37,6 +37,7 @@ package final class EdgeNode: Sendable {
     private let logger: Logger
     private let limits: ClientLimits
     private let drives: DriveAccess
+    private let failures: FailedSignIns
     private let cluster: ClusterClient
 
     /// How long a shutdown waits for the last audit entries, after the last request.
@@ -61,17 +62,16 @@ package final class EdgeNode: Sendable {
     ) {
         self.logger = logger
         self.health = HealthEndpoints(cluster)
-        if MediaTypes.system.isEmpty {
-            logger.warning(
-                "no media type table found; install the media-types package",
-                ["path": MediaTypes.systemPath])
-        }
-        let authenticator = RequestAuthenticator(environment: environment, cluster: cluster)
         let drives = DriveAccess(access, registry: registry)
         self.drives = drives
         self.cluster = cluster
+        self.failures = FailedSignIns(
+            environment: environment, audit: drives.reads, registry: registry, logger: logger)
+        let authenticator = RequestAuthenticator(
+            environment: environment, cluster: cluster, failures: self.failures)
         let users = UserAuthenticator(
-            environment: environment, cluster: cluster, passwords: drives.passwords)
+            environment: environment, cluster: cluster, passwords: drives.passwords,
+            failures: self.failures)
         self.limits = ClientLimits(
             requests: settings.clientRequests, bytes: settings.clientBytes,
             environment: environment, cluster: cluster)
@@ -100,12 +100,12 @@ package final class EdgeNode: Sendable {
                 domains: settings.domains, publicURL: settings.publicURL, isOwnName: isOwnName),
             apis: apis,
             s3: S3API(
-                access: access, authenticator: authenticator, users: users,
+                access: access, authenticator: authenticator, users: users, reads: drives.reads,
                 region: settings.region),
             crossOrigin: CrossOriginGate(buckets: access.buckets),
             limits: self.limits, leases: LeaseTable(access, links: links, registry: registry),
             metrics: EdgeMetrics(registry), logger: self.logger,
-            requestTimeout: settings.requestTimeout)
+            settings: settings)
         let isLowOnMemory = { @Sendable in access.blocks.budget.isLowOnMemory }
         self.plain = HTTPServer(
             environment, settings: settings.http, responder: router, isLowOnMemory: isLowOnMemory)
@@ -132,6 +132,11 @@ package final class EdgeNode: Sendable {
     ///
     /// - Throws: `StreamError` if an address can't be bound.
     package func start(http: SocketAddress, https: SocketAddress) async throws(StreamError) {
+        if MediaTypes.system.isEmpty {
+            self.logger.warning(
+                "no media type table found; install the media-types package",
+                ["path": MediaTypes.systemPath])
+        }
         let edge = try await self.plain.start(on: http)
         self.bound.withLock { $0.edge = edge }
         self.logger.info("edge listening", ["address": edge, "security": "none"])
@@ -184,6 +189,7 @@ package final class EdgeNode: Sendable {
         for server in self.servers { await server.beginDrain(by: deadline) }
         self.drives.objects.driveWatchers.wakeAll()
         for server in self.servers { await server.drain(by: deadline) }
+        self.failures.flush()
         await self.drives.reads.drain(
             on: self.cluster.loop, by: self.drives.environment.now + Self.auditDrainTimeout)
     }

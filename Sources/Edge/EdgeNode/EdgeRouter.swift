@@ -24,6 +24,7 @@ final class EdgeRouter: HTTPResponder {
     private let leases: LeaseTable
     private let metrics: EdgeMetrics
     private let logger: Logger
+    private let accessLog: AccessLog
     private let requestTimeout: Duration
     private let commonHeaders: HeaderBlock
     private let compression: CompressionBudget
@@ -33,7 +34,7 @@ final class EdgeRouter: HTTPResponder {
         environment: any Environment, cluster: ClusterClient, health: HealthEndpoints,
         hosts: EdgeHosts,
         apis: [any EdgeAPI], s3: S3API, crossOrigin: CrossOriginGate, limits: ClientLimits,
-        leases: LeaseTable, metrics: EdgeMetrics, logger: Logger, requestTimeout: Duration
+        leases: LeaseTable, metrics: EdgeMetrics, logger: Logger, settings: EdgeSettings
     ) {
         self.environment = environment
         self.cluster = cluster
@@ -46,7 +47,8 @@ final class EdgeRouter: HTTPResponder {
         self.leases = leases
         self.metrics = metrics
         self.logger = logger
-        self.requestTimeout = requestTimeout
+        self.accessLog = AccessLog(isOn: settings.logsAccess, logger: logger)
+        self.requestTimeout = settings.requestTimeout
         self.compression = CompressionBudget(environment)
         self.commonHeaders = APIExchange.commonHeaders(of: cluster.node)
     }
@@ -144,14 +146,6 @@ final class EdgeRouter: HTTPResponder {
                 "request failed",
                 ["request": exchange.id, "status": status.rawValue, "cause": cause])
         }
-        self.logger.debug(
-            "request",
-            [
-                "request": exchange.id, "method": exchange.head.method,
-                "path": exchange.head.redactedPath, "status": status.rawValue,
-                "received": exchange.receivedBytes, "sent": exchange.sentBytes,
-                "client": exchange.clientAddress,
-                "microseconds": span.wholeNanoseconds / 1_000, "cause": exchange.cause ?? "-",
-            ])
+        self.accessLog.record(exchange, in: span)
     }
 }

@@ -17,6 +17,8 @@ package struct EdgeSettings: Sendable {
     package var clientRequests = 5_000
     /// The bytes per second allowed for one address or session across all edges; 0 is unlimited.
     package var clientBytes = 0
+    /// Whether every request is logged, whatever the log level.
+    package var logsAccess = false
 
     package init() {}
 }

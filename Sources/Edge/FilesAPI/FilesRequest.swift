@@ -221,17 +221,21 @@ struct FilesRequest {
     /// - Parameter drive: The drive whose log gets the entry, or `nil` for the account's own.
     func audit(
         _ action: AuditAction, _ account: UserName, _ changes: [AccountChange] = [],
-        in drive: BucketName? = nil
+        in drive: BucketName? = nil, details: AuditDetails = [:]
     ) {
         self.audit(
-            action, name: AccountChange.text(changes, of: account.text), in: drive ?? account.drive)
+            action, name: AccountChange.text(changes, of: account.text), in: drive ?? account.drive,
+            details: details)
     }
 
     /// Adds an entry to a drive's audit log, asynchronously.
-    func audit(_ action: AuditAction, name: String, in drive: BucketName) {
+    func audit(
+        _ action: AuditAction, name: String, in drive: BucketName, details: AuditDetails = [:]
+    ) {
         guard let user = self.accounts.user, let origin = self.accounts.origin else { return }
         let entry = AuditEntry(
-            action, by: user, from: origin, at: self.drives.environment.wallClock, name: name)
+            action, by: user, from: origin, at: self.drives.environment.wallClock, name: name,
+            details: details)
         self.drives.reads.note(entry, in: drive, on: self.exchange.loop)
     }
 

@@ -37,8 +37,10 @@ package final class APIExchange {
     package private(set) var sentBytes: UInt64 = 0
     /// `sentBytes`, plus the bytes of a write that failed, some of which may have arrived.
     package private(set) var offeredBytes: UInt64 = 0
-    /// Why the request was refused or its response aborted, for the log.
+    /// Why the request was refused, relayed or its response aborted, for the log.
     package private(set) var cause: String?
+    /// The authenticated user or owner of an access key, for the log.
+    package var user: String?
     /// The error to send instead of a response that was withheld because access had ended.
     package private(set) var replacement: Refusal?
 
@@ -380,6 +382,13 @@ package final class APIExchange {
             self.sentBytes += UInt64(count)
             await self.moved(count)
         }
+    }
+
+    /// Records, for the log, a request that was passed on through the transport itself.
+    package func noteRelayed(_ response: ResponseHead, sentBytes: UInt64) {
+        (self.status, self.sentBytes) = (response.status, sentBytes)
+        // The client sees the edge's request ID.
+        self.cause = response.headers.text("x-amz-request-id").map { "relayed request \($0)" }
     }
 
     /// Counts bytes against the client's bandwidth limit.

@@ -1,4 +1,5 @@
 import Catalog
+import DriveAccess
 import HTTPTransport
 import IORuntime
 import ObjectAccess
@@ -40,11 +41,16 @@ package struct Principal: Equatable, Sendable {
 
 extension ObjectAccess {
     /// Creates an access that acts for a principal, and is bound to the request's lease.
+    ///
+    /// - Parameter reads: Records the files that it reads in drives.
     package convenience init(
-        _ access: ObjectAccess, for principal: Principal, _ exchange: APIExchange
+        _ access: ObjectAccess, for principal: Principal, _ exchange: APIExchange,
+        reads: ReadAudit? = nil
     ) {
+        let loop = exchange.loop
         self.init(
             access, lease: exchange.lease,
-            for: principal.subject(at: exchange.clientAddress))
+            for: principal.subject(at: exchange.auditAddress(exchange.clientAddress))
+        ) { item, drive, subject in reads?.note(item, in: drive, by: subject, on: loop) }
     }
 }

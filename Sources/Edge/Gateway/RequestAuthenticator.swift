@@ -26,6 +26,7 @@ package struct Requester: Sendable {
 package final class RequestAuthenticator: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
+    private let failures: FailedSignIns
     private let rules = SigV4Rules()
     private let known = TTLCache<KeyName, KnownKey, ClusterError>(
         lifetime: RequestAuthenticator.keyLifetime, maxEntries: RequestAuthenticator.maxKeys,
@@ -69,7 +70,8 @@ package final class RequestAuthenticator: Sendable {
         let key: SigV4SigningKey
     }
 
-    package init(environment: any Environment, cluster: ClusterClient) {
+    package init(environment: any Environment, cluster: ClusterClient, failures: FailedSignIns) {
+        self.failures = failures
         self.environment = environment
         self.cluster = cluster
     }
@@ -84,6 +86,21 @@ package final class RequestAuthenticator: Sendable {
     /// - Throws: A 4xx if the signature is missing or invalid, or 503 if the clock or metadata is
     ///   unavailable.
     package func authenticate(_ exchange: APIExchange) async throws(Refusal) -> Requester {
+        do throws(Refusal) {
+            let requester = try await self.verify(exchange)
+            exchange.user = requester.principal.owner.text
+            return requester
+        } catch { throw self.noting(error, exchange) }
+    }
+
+    private func noting(_ refusal: Refusal, _ exchange: APIExchange) -> Refusal {
+        if refusal.kind == .wrongSignature {
+            self.failures.note(.invalidSignature, from: exchange.clientAddress)
+        }
+        return refusal
+    }
+
+    private func verify(_ exchange: APIExchange) async throws(Refusal) -> Requester {
         var request = SignableRequest(exchange.head)
         request.bucketPrefix = Array(exchange.bucketPrefix)
         let old: SigV2Claim?
@@ -136,6 +153,16 @@ package final class RequestAuthenticator: Sendable {
     /// - Throws: A 4xx if the signature is invalid, or 503 if the clock or metadata is unavailable.
     package func signer(
         ofPolicy policy: String, _ field: (String) -> String?, for exchange: APIExchange
+    ) async throws(Refusal) -> Principal {
+        do throws(Refusal) {
+            let signer = try await self.verify(policy: policy, field, for: exchange)
+            exchange.user = signer.owner.text
+            return signer
+        } catch { throw self.noting(error, exchange) }
+    }
+
+    private func verify(
+        policy: String, _ field: (String) -> String?, for exchange: APIExchange
     ) async throws(Refusal) -> Principal {
         try self.clock.requireSynchronized()
         if let accessKey = field("awsaccesskeyid") {

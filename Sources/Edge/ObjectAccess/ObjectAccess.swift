@@ -30,6 +30,10 @@ package final class ObjectAccess: Sendable {
     private let isForOwners: Bool
     /// The caller, or `nil` for one who cannot have permissions in drives.
     private let caller: LiveSubject?
+    private let onRead: ReadObserver?
+
+    /// Learns that a file in a drive was opened for reading by its key.
+    package typealias ReadObserver = @Sendable (Item, _ drive: BucketName, Subject) -> Void
 
     package init(
         _ settings: ObjectAccessSettings, environment: any Environment, cluster: ClusterClient,
@@ -52,23 +56,32 @@ package final class ObjectAccess: Sendable {
         self.driveWatchers = DriveWatchers(cluster, self.currentObjects.heads)
         self.isForOwners = true
         self.caller = nil
+        self.onRead = nil
     }
 
     /// Derives an instance for one request. It commits nothing once the lease is revoked.
     package convenience init(_ access: ObjectAccess, lease: AccessLease) {
-        self.init(access, lease, isForOwners: access.isForOwners, caller: access.caller)
+        self.init(
+            access, lease, isForOwners: access.isForOwners, caller: access.caller,
+            onRead: access.onRead)
     }
 
     /// Derives an instance for one request and its caller. In drives it is limited to the caller's
     /// permissions, and the audit log names the caller.
     ///
     /// - Parameter caller: The caller, or `nil` for one who cannot have permissions in drives.
-    package convenience init(_ access: ObjectAccess, lease: AccessLease, for caller: Subject?) {
-        self.init(access, lease, isForOwners: false, caller: caller.map { LiveSubject($0, access) })
+    package convenience init(
+        _ access: ObjectAccess, lease: AccessLease, for caller: Subject?,
+        onRead: ReadObserver? = nil
+    ) {
+        self.init(
+            access, lease, isForOwners: false, caller: caller.map { LiveSubject($0, access) },
+            onRead: onRead)
     }
 
     private init(
-        _ access: ObjectAccess, _ lease: AccessLease, isForOwners: Bool, caller: LiveSubject?
+        _ access: ObjectAccess, _ lease: AccessLease, isForOwners: Bool, caller: LiveSubject?,
+        onRead: ReadObserver?
     ) {
         self.environment = access.environment
         self.metadata = Metadata(cluster: access.metadata.cluster, lease: lease)
@@ -83,6 +96,7 @@ package final class ObjectAccess: Sendable {
         self.blocks = access.blocks
         self.isForOwners = isForOwners
         self.caller = caller
+        self.onRead = onRead
     }
 
     /// The deadline for a call that starts now.
@@ -98,7 +112,8 @@ package final class ObjectAccess: Sendable {
         }
         guard let caller = self.caller else { throw .forbidden }
         return DrivePaths(
-            bucket.name, self.metadata, for: try await caller.latest(deadline: deadline))
+            bucket.name, self.metadata, for: try await caller.latest(deadline: deadline),
+            onRead: self.onRead)
     }
 
     func paths(

@@ -4,6 +4,7 @@
 // operation. Operations take an `S3Request`, call `ObjectAccess`, and throw `S3Refusal`.
 // `ops/reference/s3-compatibility.md` lists what is supported.
 
+import DriveAccess
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -17,6 +18,7 @@ package struct S3API: EdgeAPI {
     private let authority: Authority
     private let authenticator: RequestAuthenticator
     private let users: UserAuthenticator
+    private let reads: ReadAudit
     private let region: String
 
     /// Creates the API.
@@ -24,12 +26,13 @@ package struct S3API: EdgeAPI {
     /// - Parameter region: The region name to report to clients.
     package init(
         access: ObjectAccess, authenticator: RequestAuthenticator, users: UserAuthenticator,
-        region: String
+        reads: ReadAudit, region: String
     ) {
         self.access = access
         self.authority = Authority(access)
         self.authenticator = authenticator
         self.users = users
+        self.reads = reads
         self.region = region
     }
 
@@ -53,7 +56,8 @@ package struct S3API: EdgeAPI {
             let call = try S3Call(exchange.head.method, path: exchange.path, query: query)
             let request = S3Request(
                 exchange: exchange, query: query, requester: requester,
-                access: ObjectAccess(self.access, for: requester.principal, exchange),
+                access: ObjectAccess(
+                    self.access, for: requester.principal, exchange, reads: self.reads),
                 authority: self.authority, region: self.region)
             try await call.perform(request)
         } catch {

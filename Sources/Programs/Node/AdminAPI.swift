@@ -3,6 +3,7 @@ import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import Primitives
+import Telemetry
 
 /// What a process shows on its admin port.
 protocol AdminSource: Sendable {
@@ -12,14 +13,15 @@ protocol AdminSource: Sendable {
     func status() async -> StatusDocument
 }
 
-/// The operator's endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz`, `/status` (JSON) and
-/// `DELETE /cache`. They listen on loopback unless `node.conf` says otherwise.
+/// The operator's endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz`, `/status` (JSON),
+/// `/log-level` and `DELETE /cache`. They listen on loopback unless `node.conf` says otherwise.
 struct AdminAPI: HTTPResponder {
     let source: any AdminSource
     /// Empties the caches, and returns whether that finished in time.
     let purge: @Sendable () async -> Bool
     /// The IP address of the listener.
     let host: String
+    let logger: Logger
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
         let (method, path) = (
@@ -28,6 +30,9 @@ struct AdminAPI: HTTPResponder {
         do throws(HTTPExchangeError) {
             if method == .delete, path == "/cache" {
                 return try await exchange.respond(OutgoingResponse(self.purge(for: request)))
+            }
+            if method == .put, path == "/log-level" {
+                return try await exchange.respond(OutgoingResponse(self.setLogLevel(request)))
             }
             guard method == .get || method == .head else {
                 return try await exchange.respond(OutgoingResponse(.methodNotAllowed))
@@ -38,6 +43,8 @@ struct AdminAPI: HTTPResponder {
             case "/healthz": await HealthEndpoints.respond(notReady: nil, exchange)
             case "/readyz":
                 await HealthEndpoints.respond(notReady: self.source.notReadyReason(), exchange)
+            case "/log-level":
+                try await Self.send(exchange, "text/plain", self.logger.level.name + "\n")
             case "/status":
                 try await Self.send(exchange, "application/json", self.source.status().json)
             default:
@@ -48,14 +55,28 @@ struct AdminAPI: HTTPResponder {
         }
     }
 
-    /// The port has no authentication, so only programs on this machine may empty the cache. A web
-    /// page can't, because browsers send its `Origin` with a DELETE.
-    private func purge(for request: HTTPRequest) async -> Status {
+    /// The port has no authentication, so only programs on this machine may change anything. A web
+    /// page can't, because browsers send its `Origin` with a PUT or DELETE.
+    private func isLocal(_ request: HTTPRequest) -> Bool {
         let client = SocketAddress(host: request.clientAddress, port: 0)
-        guard client.isLoopback || client.host == self.host,
-            !request.head.headers.contains("origin")
-        else { return .forbidden }
+        return (client.isLoopback || client.host == self.host)
+            && !request.head.headers.contains("origin")
+    }
+
+    private func purge(for request: HTTPRequest) async -> Status {
+        guard self.isLocal(request) else { return .forbidden }
         return await self.purge() ? .noContent : .unavailable
+    }
+
+    /// Handles `PUT /log-level?LEVEL`.
+    private func setLogLevel(_ request: HTTPRequest) -> Status {
+        guard self.isLocal(request) else { return .forbidden }
+        let name = String(decoding: request.head.query ?? [], as: UTF8.self)
+        guard let level = LogLevel(name: name) else { return .badRequest }
+        self.logger.fixed(at: .info).info(
+            "log level changed", ["from": self.logger.level.name, "to": level.name])
+        self.logger.level = level
+        return .noContent
     }
 
     private static func send(

@@ -38,7 +38,7 @@ package final class CacheNodeProcess: Sendable {
         let blocks = BlockReader(
             access, environment: environment, registry: registry, logger: logger)
         let node = CacheNode(
-            options.edge.http, environment: environment, origin: origin,
+            options.edge, environment: environment, origin: origin,
             blocks: blocks, diskDirectory: access.diskCache.directory, https: security.https,
             registry: registry, logger: logger)
         await startup.watchServerCertificate()

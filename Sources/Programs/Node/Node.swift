@@ -80,7 +80,10 @@ package final class Node: Sendable {
             recoveries.add()
         }
 
-        router.serve(meta: meta, store: store.map { StoreNode(store: $0) }, cluster: cluster)
+        let janitor = store.map { startup.makeJanitor($0, cluster) }
+        router.serve(
+            meta: meta, store: store.map { StoreNode(store: $0, janitor: janitor) },
+            cluster: cluster)
         try startup.connect(peers, cluster)
         meta?.start()
         startup.followClock(of: cluster, peers: peers, meta: meta)
@@ -92,7 +95,7 @@ package final class Node: Sendable {
             identity: startup.identity, registry: startup.registry, cluster: cluster, peers: peers,
             meta: meta, store: store, health: edge?.health ?? HealthEndpoints(cluster))
         self.admin = try await startup.startAdmin(status) { await access.blocks.purge() }
-        self.janitor = store.map { startup.makeJanitor($0, cluster) }
+        self.janitor = janitor
         (self.identity, self.registry) = (startup.identity, startup.registry)
         (self.loop, self.logger) = (startup.loop, startup.logger)
         (self.peers, self.cluster, self.access) = (peers, cluster, access)

@@ -121,7 +121,7 @@ package struct NodeSetting: Sendable {
         return Self(name, "LEVEL", levels, path, help, format: { $0.name }) {
             sources throws(SettingsError) in
             guard let found = sources.find(name) else { return nil }
-            guard let level = LogLevel.allCases.first(where: { $0.name == found.value }) else {
+            guard let level = LogLevel(name: found.value) else {
                 throw .malformed(found.origin, value: found.value, expected: "one of \(levels)")
             }
             return level

@@ -103,7 +103,7 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let proxy = Self(
-        topic: "node-proxy", title: "Reverse proxies",
+        topic: "node-proxy", title: "Reverse proxies and the access log",
         settings: [
             .url(
                 "public-url", \.edge.publicURL,
@@ -111,6 +111,9 @@ package struct NodeSettingGroup: Sendable {
             .networks(
                 "trusted-proxies", \.edge.http.trustedProxies.networks,
                 "Proxies whose Forwarded, X-Forwarded-* and PROXY protocol v2 headers are used."),
+            .toggle(
+                "access-log", \.edge.logsAccess,
+                "Log every request with its ID, user and client address, at any log level."),
         ])
 
     private static let storage = Self(
@@ -145,6 +148,9 @@ package struct NodeSettingGroup: Sendable {
             .mebibytes(
                 "repair-rate-mib", 1...65_536, \.janitor.copyBytesPerSecond,
                 "The maximum rate, per second, at which this node restores missing copies."),
+            .duration(
+                "scrub-interval", Self.upToAYear, \.janitor.scrubPeriod,
+                "How often a store reads and verifies all its chunks."),
         ])
 
     private static let garbageCollection = Self(

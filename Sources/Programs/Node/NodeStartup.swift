@@ -175,7 +175,7 @@ struct NodeStartup: Sendable {
         _ source: any AdminSource, purge: @escaping @Sendable () async -> Bool
     ) async throws(NodeError) -> HTTPServer {
         let responder = AdminAPI(
-            source: source, purge: purge, host: self.configuration.admin.host)
+            source: source, purge: purge, host: self.configuration.admin.host, logger: self.logger)
         let admin = HTTPServer(self.environment, responder: responder)
         do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
             throw .cannotListen(option: "--admin-listen", error)

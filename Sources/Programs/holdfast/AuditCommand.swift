@@ -11,8 +11,8 @@ enum AuditCommand {
             Usage: holdfast audit [DRIVE] [--last N] [--json]
 
             Show the audit log of your drive, or of DRIVE, for the last 90 days, newest
-            first: time (UTC), user, action, file or folder, IP address and session. Reads
-            of the same file within an hour are shown once, with a count. Requires the
+            first: time (UTC), user, what they did, IP address and session. Repeated reads
+            of a file within 10 seconds are shown once, with a count. Requires the
             manager role on the whole drive.
 
               --last N           show only the N most recent entries
@@ -62,6 +62,8 @@ enum AuditCommand {
         let user: String
         let action: String
         let name: String
+        let description: String
+        let details: [String: String]
         let id: String?
         let count: Int
         let address: String
@@ -72,6 +74,8 @@ enum AuditCommand {
             self.user = action.user
             self.action = action.action
             self.name = action.name
+            self.description = action.description
+            self.details = action.details
             self.id = action.fileID
             self.count = action.count
             self.address = action.address
@@ -80,12 +84,9 @@ enum AuditCommand {
     }
 
     private static func cells(_ action: AuditedAction) -> [String] {
-        // The API's `linkCreated` is shown as "link created".
-        let words = action.action.map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined()
-        return [
-            ListTime.text(action.time), action.user,
-            words + (action.count > 1 ? " (\(action.count) times)" : ""), action.name,
-            action.address, action.session,
+        [
+            ListTime.text(action.time), action.user, action.description, action.address,
+            action.session,
         ]
     }
 }

@@ -136,7 +136,7 @@ struct HelpTopic: Sendable {
             share    {"user", "role", "path", "granted", "grantedBy"}
                      --with-me: {"id", "path", "name", "role", "shared", "sharedBy"}
             team     list: {"team", "created", "members"}; members: {"user", "role"}
-            audit    {"time", "user", "action", "name", "id", "count", "address", …}
+            audit    {"time", "user", "action", "name", "description", "details", …}
             key      list: {"key", "kind", "owner", "state"}; create: also "secret"
 
             Times are UTC (2026-01-31T12:00:00Z). Checksums are Base64, except sha256, which

@@ -16,6 +16,16 @@ import Testing
             sink: { line in lines.written.withLock { $0.append(line) } })
     }
 
+    @Test func `a new level applies to earlier copies, except fixed ones`() {
+        let lines = Lines()
+        let logger = Self.logger(lines)
+        let (copy, fixed) = (logger.component("edge").with(["node": 1]), logger.fixed(at: .info))
+        logger.level = .error
+        copy.warning("hidden")
+        fixed.info("shown")
+        #expect(lines.written.withLock { $0.map { $0.hasSuffix("shown") } } == [true])
+    }
+
     private static func line(_ write: (Logger) -> Void) -> String {
         let lines = Lines()
         write(Self.logger(lines, minimum: .debug))

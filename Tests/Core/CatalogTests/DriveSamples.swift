@@ -149,6 +149,14 @@ enum DriveSamples {
                     deep, in: drive, by: subject, isExecutable: true,
                     precondition: .at(.root, deep.names[0], and: .version(revision)))),
             AnyCommand(RecordAudit([self.auditEntry(by: ada)], in: drive)),
+            AnyCommand(
+                RecordAudit(
+                    [
+                        AuditEntry(
+                            .shared, by: ada, from: RequestOrigin(address: "", label: ""),
+                            at: Timestamp(milliseconds: 1_000), name: "plan.txt",
+                            details: [.user: "ben", .role: "editor"])
+                    ], in: drive)),
             AnyCommand(self.limitedLink),
             AnyCommand(
                 StoreThumbnail(self.thumbnail, of: ManifestID(rawValue: 9), in: drive)),

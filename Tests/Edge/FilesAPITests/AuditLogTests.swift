@@ -42,6 +42,38 @@ import Testing
         }
     }
 
+    @Test func `an entry says what changed`() throws {
+        try APIClient.run { _, ben in
+            let folder = try await ben.expect(201, "POST folders", ["path": "ben/photos"])
+                .string("id")
+            let file = try await ben.create("ben/a")
+            try await ben.expect(200, "PATCH files/\(file)", ["name": "b"])
+            try await ben.expect(200, "PATCH files/\(file)", ["path": "ben/photos/c"])
+            try await ben.expect(200, "DELETE files/\(file)")
+            try await ben.expect(200, "POST trash/\(file)/restore")
+            let link = try await ben.link(file, ["label": "Press", "max_downloads": 3]).string("id")
+            try await ben.request("PATCH files/\(file)/links/\(link)", ["password": "a password"])
+            try await ben.grant("viewer", on: folder, to: "ada")
+            try await ben.grant("editor", on: folder, to: "ada")
+
+            let log = try await ben.get("audit")
+            expectEqual(
+                Array(log.rows("entries", "description").reversed()),
+                [
+                    "Added “photos”", "Added “a”", "Renamed “a” to “b”",
+                    "Moved “c” (formerly “b”) from “ben” to “photos”", "Deleted “c”",
+                    "Restored “c” to “photos”",
+                    "Created a link to “c” (“Press”, viewer, download limit 3)",
+                    "Edited a link to “c” (“Press”, password set)",
+                    "Shared “photos” with ada as viewer",
+                    "Shared “photos” with ada as editor instead of viewer",
+                ])
+            expectEqual(
+                log.value("entries.0.details"),
+                ["user": "ada", "role": "editor", "previousRole": "viewer"])
+        }
+    }
+
     @Test func `an entry names the session or link, and the client's address`() throws {
         try APIClient.run { _, ben in
             let camera = try await ben.signIn(["label": "camera", "scope": ["role": "uploader"]])

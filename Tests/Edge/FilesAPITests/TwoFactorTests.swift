@@ -52,6 +52,9 @@ import Testing
             for code in [.null, "000000", Self.code(secret, -1, ben), Self.code(secret, 9, ben)] {
                 try await Self.expectRejected(code, ben)
             }
+            // Asking without a code is no failure.
+            let lines = ben.testbed.simulator.trace.lines
+            expectEqual(lines.count { $0.contains("wrong two-factor code") }, 3)
             let code = Self.code(secret, 0, ben)
             try await ben.at(1).signIn(["code": code])
             try await Self.expectRejected(code, ben.at(2))

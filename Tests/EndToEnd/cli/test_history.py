@@ -80,6 +80,8 @@ def test_the_audit_log_shows_the_owner_who_did_what(ada, bob, notes):
     events = ada.json("audit")
     assert {"signedIn", "created", "shared", "linkCreated"} <= {event["action"] for event in events}
     assert {ada.name, bob.name} <= {event["user"] for event in events}
+    assert {"user": bob.name, "role": "editor"} in [event["details"] for event in events]
+    assert f"Shared “notes” with {bob.name} as editor" in ada.run("audit")
     assert ada.json("audit", ada, "--last", "2") == events[:2]
     assert "command line" in ada.run("audit", "--last", "5")
     bob.stderr(NOT_FOUND, "audit", ada)

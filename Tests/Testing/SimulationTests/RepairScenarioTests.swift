@@ -130,22 +130,6 @@ extension RepairScenarioTests {
             try await testbed.expect(objects.merging([late: bytes(300_000)]) { $1 })
         }
     }
-
-    @Test func `scrubbing finds and repairs a corrupt copy`() throws {
-        var settings = SimulatedClusterSettings()
-        settings.janitor.scrubPeriod = .seconds(10)
-        try Testbed(seed: 76, settings).run { testbed in
-            let large = try key("large")
-            try await testbed.retry { await $0.put(large, bytes(200_000), through: testbed[0]) }
-            _ = try testbed.damageOneCopy()
-            try await testbed.wait("its store finds it") { testbed in
-                testbed.total { $0.janitor?.counters.corrupt.value ?? 0 } > 0
-            }
-            try await testbed.wait("the copy is repaired") { testbed in
-                testbed.total { $0.janitor?.counters.copiesMade.value ?? 0 } == 1
-            }
-        }
-    }
 }
 
 /// Tests that one blocked repair doesn't delay others.

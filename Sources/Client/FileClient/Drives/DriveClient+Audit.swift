@@ -10,9 +10,13 @@ package struct AuditedAction: Equatable, Sendable {
     package let user: String
     /// The name that the file or folder had at the time.
     package let name: String
+    /// The action in words, with what it changed.
+    package let description: String
+    /// What the action changed, such as the `user` and `role` of a grant.
+    package let details: [String: String]
     /// The item's ID, or `nil` for an action on an account.
     package let fileID: String?
-    /// The number of occurrences. Reads within an hour are aggregated.
+    /// The number of occurrences. Reads within 10 seconds are aggregated.
     package let count: Int
     /// The client's IP address.
     package let address: String
@@ -27,6 +31,12 @@ package struct AuditedAction: Equatable, Sendable {
         self.action = action
         self.user = user
         self.name = value["name"]?.text ?? ""
+        self.description = value["description"]?.text ?? action
+        var details: [String: String] = [:]
+        if case .object(let members)? = value["details"] {
+            for member in members { details[member.name] = member.value.text }
+        }
+        self.details = details
         self.fileID = value["file_id"]?.text
         self.count = value["count"]?.integer(as: Int.self) ?? 1
         self.address = value["address"]?.text ?? ""

@@ -15,11 +15,12 @@ package struct AuditEntry: Equatable, Sendable {
     /// The number of events that this entry aggregates. Reads are aggregated, and so are the files
     /// that one command stores in a folder; in that case `item` and `name` identify the folder.
     package let count: UInt32
+    package let details: AuditDetails
 
     package init(
         _ action: AuditAction, by user: UserName, from origin: RequestOrigin,
         at time: Timestamp,
-        item: ItemNumber? = nil, name: String, count: UInt32 = 1
+        item: ItemNumber? = nil, name: String, count: UInt32 = 1, details: AuditDetails = [:]
     ) {
         self.time = time
         self.user = user
@@ -28,6 +29,7 @@ package struct AuditEntry: Equatable, Sendable {
         self.item = item
         self.name = name
         self.count = count
+        self.details = details
     }
 }
 
@@ -47,6 +49,9 @@ package enum AuditAction: UInt8, CaseIterable, Sendable {
     case linkChanged = 11
     /// A manager was shown the URL of an existing link.
     case linkCopied = 12
+    case renamed = 13
+    /// An item was restored from the trash.
+    case restored = 14
     case versionsDeleted = 21
     /// A manager released another user's lock.
     case lockBroken = 22
@@ -65,6 +70,8 @@ package enum AuditAction: UInt8, CaseIterable, Sendable {
     /// An administrator deleted the drive's owner and transferred the drive to the named user or
     /// team.
     case driveTransferred = 42
+    /// Somebody failed to sign in as the entry's user.
+    case signInFailed = 43
 }
 
 /// The audit logs of drives, newest entry first.
@@ -84,12 +91,12 @@ extension OpenEntry {
     /// - Parameter ordinal: Distinguishes the entries that one command writes.
     func audit(
         _ action: AuditAction, by subject: Subject, item: ItemNumber? = nil, name: String,
-        in drive: BucketName, count: UInt32 = 1, ordinal: UInt16 = 0
+        in drive: BucketName, count: UInt32 = 1, ordinal: UInt16 = 0, details: AuditDetails = [:]
     ) throws(StoreError) {
         guard let origin = subject.origin else { return }
         let entry = AuditEntry(
             action, by: subject.user, from: origin, at: self.now, item: item, name: name,
-            count: count)
+            count: count, details: details)
         try self.slotRows.add(
             AuditRows.self,
             CatalogKeys.audit(at: self.now, self.version, ordinal: ordinal, in: drive),
@@ -98,10 +105,11 @@ extension OpenEntry {
 }
 
 extension AuditEntry: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    /// Version 2 appends `details`, and is written only if there are any.
+    private static let formatVersion: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
+        writer.write(self.details.isEmpty ? 1 : Self.formatVersion)
         writer.write(self.time)
         writer.write(self.user)
         writer.write(self.origin)
@@ -109,10 +117,11 @@ extension AuditEntry: WireMessage {
         writer.writeOptional(self.item) { $0.write($1.rawValue) }
         writer.writeString(self.name)
         writer.write(self.count)
+        if !self.details.isEmpty { writer.write(self.details) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
+        let version = try reader.readVersion(upTo: Self.formatVersion)
         let time = try reader.readTimestamp()
         let user = try UserName(from: &reader)
         let origin = try RequestOrigin(from: &reader)
@@ -127,6 +136,6 @@ extension AuditEntry: WireMessage {
             },
             name: try reader.readString(
                 field: "name", limit: CatalogLimits.itemNameBytes.upperBound),
-            count: try reader.read())
+            count: try reader.read(), details: version >= 2 ? try AuditDetails(from: &reader) : [:])
     }
 }

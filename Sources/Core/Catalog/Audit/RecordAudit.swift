@@ -25,7 +25,9 @@ package struct RecordAudit: Command {
     package var slot: Slot? { self.drive.slot }
 
     /// Account changes are accepted on a full cluster, so their audit entries must be too.
-    package var grows: Bool { self.entries.contains { $0.action == .read } }
+    package var grows: Bool {
+        self.entries.contains { $0.action == .read || $0.action == .signInFailed }
+    }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.anyBucket(self.drive) != nil else { return .noSuchBucket }

@@ -66,7 +66,8 @@ struct AtomicSave {
         }
         try entry.audit(
             isTemporary ? .moved : .deleted, by: subject, item: source.number,
-            name: tree.title(of: source), in: tree.name, ordinal: 1)
+            name: tree.title(of: source), in: tree.name, ordinal: 1,
+            details: [.replaced: target.item.map(tree.title)])
         return outcome
     }
 

@@ -113,11 +113,13 @@ final class DriveTree {
     ///
     /// - Parameter action: The action to audit, or `nil` for none.
     func report(
-        _ item: Item, in folders: [Item], for subject: Subject, as action: AuditAction?
+        _ item: Item, in folders: [Item], for subject: Subject, as action: AuditAction?,
+        _ details: AuditDetails = [:]
     ) throws(StoreError) -> DriveOutcome {
         if let action {
             try self.entry.audit(
-                action, by: subject, item: item.number, name: self.title(of: item), in: self.name)
+                action, by: subject, item: item.number, name: self.title(of: item), in: self.name,
+                details: details)
         }
         var access = try self.rights(of: subject, to: folders + [item])
         if let rights = access, rights.role < .viewer {

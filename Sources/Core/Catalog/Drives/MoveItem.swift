@@ -129,7 +129,14 @@ package struct MoveItem: DriveCommand {
         try tree.write(moved, from: item)
         if self.mayBeAtomicSave { tree.atomicSave.noteRename(of: item, to: moved) }
         let marked = tree.propagate(folders, FolderDelta(of: moved, isAdded: true))
-        return try tree.report(moved, in: marked, for: self.subject, as: .moved)
+        let action: AuditAction =
+            !source.isPresent ? .restored : moved.folder == item.folder ? .renamed : .moved
+        let details: AuditDetails = [
+            .previousName: name == item.name ? nil : item.name.description,
+            .previousFolder: action == .moved ? source.folders.last.map(tree.title) : nil,
+            .folder: action == .renamed ? nil : folders.last.map(tree.title),
+        ]
+        return try tree.report(moved, in: marked, for: self.subject, as: action, details)
     }
 }
 

@@ -66,7 +66,8 @@ package struct SetFileMetadata: DriveCommand {
         changed.markUpdated(by: self.subject.user, entry)
         try tree.write(changed, from: item)
         let folders = tree.propagate(found.folders, FolderDelta())
-        return try tree.report(changed, in: folders, for: self.subject, as: .changed)
+        return try tree.report(
+            changed, in: folders, for: self.subject, as: .changed, [.changed: "metadata"])
     }
 }
 

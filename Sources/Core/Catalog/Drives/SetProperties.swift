@@ -43,7 +43,8 @@ package struct SetProperties: DriveCommand {
         changed.markUpdated(by: self.subject.user, entry)
         try tree.write(changed, from: item)
         let folders = tree.propagate(found.folders, FolderDelta())
-        return try tree.report(changed, in: folders, for: self.subject, as: .changed)
+        return try tree.report(
+            changed, in: folders, for: self.subject, as: .changed, [.changed: "properties"])
     }
 }
 

@@ -44,7 +44,8 @@ package struct UnlockItem: DriveCommand {
             }
             try entry.audit(
                 .lockBroken, by: self.subject, item: lock.item,
-                name: tree.title(of: locked.last ?? item), in: self.drive)
+                name: tree.title(of: locked.last ?? item), in: self.drive,
+                details: [.user: lock.holder.text])
         }
         try tree.locks.update(CatalogKeys.locks(on: locked, in: self.drive)) { locks in
             locks.filter { $0.token != self.token }

@@ -47,7 +47,9 @@ package struct ChangeDriveLink: DriveCommand {
         }
         try entry.slotRows.set(DriveLinkRows.self, key, to: link.encoded)
         entry.invalidateAccess(to: self.drive)
-        return try tree.report(item, in: found.folders, for: self.subject, as: .linkChanged)
+        return try tree.report(
+            item, in: found.folders, for: self.subject, as: .linkChanged,
+            AuditDetails(of: link, after: before))
     }
 }
 

@@ -122,7 +122,8 @@ package struct CreateDriveLink: DriveCommand {
             DriveLinkRows.self, CatalogKeys.driveLink(self.token, in: self.drive.slot),
             to: link.encoded)
         return try tree.report(
-            item, in: found.folders, for: self.subject, as: .linkCreated)
+            item, in: found.folders, for: self.subject, as: .linkCreated,
+            AuditDetails(of: link, after: nil))
     }
 }
 
@@ -161,7 +162,7 @@ package struct DeleteDriveLink: Command {
         if let item = found.item, let tree = try entry.tree(of: self.drive) {
             try entry.audit(
                 .linkDeleted, by: self.subject, item: item.number, name: tree.title(of: item),
-                in: self.drive)
+                in: self.drive, details: AuditDetails(of: link, after: link))
         }
         return .linkDeleted
     }

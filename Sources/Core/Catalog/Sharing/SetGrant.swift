@@ -68,7 +68,11 @@ package struct SetGrant: DriveCommand {
         }
         tree.notify(self.recipient, of: self.role, on: item, by: self.subject.user)
         return try tree.report(
-            item, in: found.folders, for: self.subject, as: self.role == nil ? .unshared : .shared)
+            item, in: found.folders, for: self.subject, as: self.role == nil ? .unshared : .shared,
+            [
+                .user: self.recipient.text, .role: self.role.map { "\($0)" },
+                .previousRole: before.map { "\($0.role)" },
+            ])
     }
 
     private func isFull(_ item: ItemNumber, _ entry: OpenEntry) throws(StoreError) -> Bool {

@@ -109,7 +109,9 @@ extension Accounts {
             }
             try await self.list(user, as: role, in: team, by: credential, deadline: deadline)
             let drives = try await self.drives(of: team, deadline: deadline)
-            try await self.audit(.memberAdded, name: user.text, in: drives, deadline: deadline)
+            try await self.audit(
+                .memberAdded, name: user.text, [.role: AuditDetails.text(role)], in: drives,
+                deadline: deadline)
         }
         let set = SetMembership(of: user, in: team, as: role)
         switch try await self.submit(set, by: credential, deadline: deadline) {

@@ -72,11 +72,13 @@ package struct Accounts: Sendable {
     /// Operations that grant access to a drive call this before the role or secret is handed out,
     /// so that no such access goes unlogged. The operator's actions are not logged.
     func audit(
-        _ action: AuditAction, name: String, in drives: [BucketName], deadline: Instant
+        _ action: AuditAction, name: String, _ details: AuditDetails = [:], in drives: [BucketName],
+        deadline: Instant
     ) async throws(AccountError) {
         guard let user, let origin else { return }
         let entry = AuditEntry(
-            action, by: user, from: origin, at: self.environment.wallClock, name: name)
+            action, by: user, from: origin, at: self.environment.wallClock, name: name,
+            details: details)
         for drive in drives {
             _ = try await self.mappingErrors { () async throws(ClusterError) in
                 try await self.cluster.submit(RecordAudit([entry], in: drive), deadline: deadline)

@@ -64,14 +64,17 @@ enum AuditOperations {
     }
 
     private static func describe(_ entry: AuditEntry, in drive: BucketName) -> JSONValue {
-        let (name, changes) =
-            entry.item == nil ? AccountChange.parse(entry.name) : (entry.name, [])
+        let description = AuditDescription(entry)
         return .object([
             Member("time", .text(ISOTime.text(entry.time))),
             Member("action", .text("\(entry.action)")),
             Member("username", .text(entry.user.text)),
-            Member("name", .text(name)),
-            Member("changes", .array(changes.map { .text($0.rawValue) })),
+            Member("name", .text(description.name)),
+            Member("description", .text(description.text)),
+            Member("changes", .array(description.changes.map { .text($0.rawValue) })),
+            Member(
+                "details",
+                .object(description.details.pairs.map { Member("\($0.key)", .text($0.value)) })),
             Member(
                 "file_id", entry.item.map { .text(FileDocument.id($0, in: drive)) } ?? .null),
             Member("count", .integer(entry.count)), Member("address", .text(entry.origin.address)),

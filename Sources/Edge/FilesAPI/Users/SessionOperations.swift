@@ -66,6 +66,7 @@ enum SessionOperations {
         signingIn signIn: UserAuthenticator.SignIn, _ request: FilesRequest
     ) async throws(Refusal) {
         let session = try await request.users.signIn(signIn, deadline: request.deadline)
+        request.exchange.user = signIn.name
         await request.respond(
             .created,
             .object([

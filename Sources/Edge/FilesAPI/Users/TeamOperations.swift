@@ -129,7 +129,7 @@ enum TeamOperations {
         }
         // Log it in both the team's drive, for its managers, and the user's.
         if role == nil { request.audit(.memberRemoved, user, in: team.drive) }
-        request.audit(.userChanged, team, in: user.drive)
+        request.audit(.userChanged, team, in: user.drive, details: [.role: AuditDetails.text(role)])
         await request.respond(.noContent)
     }
 

@@ -43,7 +43,7 @@ enum TwoFactorOperations {
                 secret, code: code, of: user, by: request.credential,
                 deadline: request.deadline)
         }
-        request.audit(.twoFactorChanged, user)
+        request.audit(.twoFactorChanged, user, details: [.twoFactor: "on"])
         await request.respond(
             .ok, .object([Member("recovery_codes", .array(recovery.map { .text($0) }))]))
     }
@@ -54,7 +54,7 @@ enum TwoFactorOperations {
             try await request.accounts.removeTwoFactor(
                 of: user, by: request.credential, deadline: request.deadline)
         }
-        request.audit(.twoFactorChanged, user)
+        request.audit(.twoFactorChanged, user, details: [.twoFactor: "off"])
         await request.respond(.noContent)
     }
 }

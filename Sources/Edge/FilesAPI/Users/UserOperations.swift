@@ -35,7 +35,7 @@ enum UserOperations {
                 name, changes, by: request.credential, deadline: request.deadline)
         }
         request.users.forget(signedIn.session.token)
-        request.audit(.userChanged, name)
+        request.audit(.userChanged, name, [.profile])
         user.displayName = changes.displayName ?? user.displayName
         user.email = changes.email ?? user.email
         await request.respond(.ok, self.describe(user))
@@ -149,8 +149,10 @@ enum UserOperations {
                     quota, of: name, by: request.credential, deadline: deadline)
             }
         }
+        let hasQuota = document.has("quota_bytes")
         request.audit(
-            .userChanged, name, self.noted(final) + (document.has("quota_bytes") ? [.quota] : []))
+            .userChanged, name, self.noted(final) + (hasQuota ? [.quota] : []),
+            details: [.quota: hasQuota ? AuditDetails.text(quota) : nil])
         await request.respond(.noContent)
     }
 

@@ -93,7 +93,11 @@ extension UserAuthenticator {
         deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
         guard BearerToken(password) == nil else {
-            return try await self.user(withToken: password, for: exchange, deadline: deadline)
+            let found = try await self.user(withToken: password, for: exchange, deadline: deadline)
+            if found == nil {
+                self.failures.note(.invalidAppPassword, from: exchange.clientAddress)
+            }
+            return found
         }
         let address = exchange.clientAddress
         let found = try await self.user(
@@ -101,6 +105,7 @@ extension UserAuthenticator {
             bypassCache: exchange.hasWaited, deadline: deadline)
         guard let found else { return nil }
         let session = found.session
+        exchange.user = session.user.text
         self.requireTeams(of: found, for: exchange)
         exchange.requireCredential { deadline in
             // A transfer may outlast the session that its password created.
@@ -122,7 +127,12 @@ extension UserAuthenticator {
     ) async throws(Refusal) -> SignedInUser? {
         let source = PasswordSessions.Source(user: UserName(name), network: ClientNetwork(address))
         let key = self.byPassword.key(of: password, from: source)
-        try self.byPassword.admit(key, from: source, now: self.environment.now)
+        do throws(Refusal) {
+            try self.byPassword.admit(key, from: source, now: self.environment.now)
+        } catch {
+            self.failures.note(.throttled, from: address)
+            throw error
+        }
         // A cached session may have been revoked, so try twice.
         for _ in 0..<2 {
             let token = try await self.byPassword.known.value(

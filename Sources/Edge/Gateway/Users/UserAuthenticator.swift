@@ -18,6 +18,7 @@ package final class UserAuthenticator: Sendable {
     private let passwords: PasswordHashing
     private let known: TTLCache<[UInt8], SignedInUser, ClusterError>
     let byPassword: PasswordSessions
+    let failures: FailedSignIns
 
     /// The cache lifetime, and so how long a revoked session may still work.
     private static let sessionLifetime: Duration = .seconds(1)
@@ -28,7 +29,11 @@ package final class UserAuthenticator: Sendable {
     /// How long a session lasts after its last use, by default.
     package static let lifetimeSeconds: UInt32 = 180 * 86_400
 
-    package init(environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing) {
+    package init(
+        environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing,
+        failures: FailedSignIns
+    ) {
+        self.failures = failures
         self.environment = environment
         self.cluster = cluster
         self.passwords = passwords
@@ -69,6 +74,7 @@ package final class UserAuthenticator: Sendable {
         let found = try await self.session(
             token, in: slot, bypassCache: exchange.hasWaited, deadline: deadline)
         guard let found else { return nil }
+        exchange.user = found.user.name.text
         exchange.requireCredential { try await self.session(token, in: slot, deadline: $0) != nil }
         self.requireTeams(of: found, for: exchange)
         return found
@@ -251,7 +257,13 @@ package final class UserAuthenticator: Sendable {
     ) async throws(Refusal) -> UserName {
         // Hash even for unknown users, so that timing doesn't reveal which exist.
         let user = UserName(wanted.name)
-        let record = try await self.passwordRecord(of: user, deadline: deadline)
+        let account = try await self.account(of: user, deadline: deadline)
+        let record = account?.password
+        func fail(_ reason: FailedSignIns.Reason) {
+            let known = record == nil ? nil : user
+            self.failures.note(
+                known == nil ? .unknownUser : reason, of: known, from: wanted.address)
+        }
         let (salt, cost) = (record?.salt ?? [], record?.costBits ?? PasswordRecord.newCostBits)
         guard
             let key = await self.passwords.key(
@@ -260,7 +272,10 @@ package final class UserAuthenticator: Sendable {
             throw .tooManyPasswords(waitSeconds: Self.busyRetrySeconds)
         }
         // For the same reason, unknown users go to the group too. Only invalid names stop here.
-        guard let user else { throw Self.wrongPassword }
+        guard let user else {
+            fail(.unknownUser)
+            throw Self.wrongPassword
+        }
         let outcome: ClusterClient.SignIn
         do throws(ClusterError) {
             outcome = try await self.cluster.signIn(user, deadline: deadline) { group in
@@ -276,9 +291,15 @@ package final class UserAuthenticator: Sendable {
         } catch { throw Refusal(of: error) }
         switch outcome {
         case .signedIn: return user
-        case .wrongPassword: throw Self.wrongPassword
-        case .codeNeeded: throw Self.codeNeeded
+        case .wrongPassword:
+            fail(account?.isDisabled == true ? .disabled : .wrongPassword)
+            throw Self.wrongPassword
+        case .codeNeeded:
+            // Every sign-in with two-factor authentication begins without a code.
+            if wanted.code?.isEmpty == false { fail(.wrongCode) }
+            throw Self.codeNeeded
         case .tooManyAttempts(let seconds):
+            fail(.throttled)
             throw .tooManyPasswords(waitSeconds: UInt64(seconds))
         }
     }
@@ -291,13 +312,12 @@ package final class UserAuthenticator: Sendable {
     private static let wrongPassword = Refusal(
         .protocolSpecific, status: .unauthorized, "Incorrect username or password")
 
-    private func passwordRecord(
+    private func account(
         of user: UserName?, deadline: Instant
-    ) async throws(Refusal) -> PasswordRecord? {
+    ) async throws(Refusal) -> User? {
         guard let user else { return nil }
         do throws(ClusterError) {
-            return try await self.cluster.query(UserQuery(user), deadline: deadline).found?
-                .password
+            return try await self.cluster.query(UserQuery(user), deadline: deadline).found
         } catch { throw Refusal(of: error) }
     }
 

@@ -11,11 +11,16 @@ struct DrivePaths {
     private let drive: BucketName
     private let metadata: Metadata
     private let subject: Subject
+    private let onRead: ObjectAccess.ReadObserver?
 
     /// The maximum number of attempts to delete a file that keeps changing.
     private static let maxDeleteAttempts = 8
 
-    init(_ drive: BucketName, _ metadata: Metadata, for subject: Subject) {
+    init(
+        _ drive: BucketName, _ metadata: Metadata, for subject: Subject,
+        onRead: ObjectAccess.ReadObserver? = nil
+    ) {
+        self.onRead = onRead
         self.drive = drive
         self.metadata = metadata
         self.subject = subject
@@ -44,6 +49,7 @@ struct DrivePaths {
             guard found.place.isPresent, found.place.isSpelled(as: try Self.path(key)),
                 let file = found.item.file
             else { throw .noSuchKey }
+            if withBytes { self.onRead?(found.item, self.drive, self.subject) }
             return FoundObject(
                 (found.object?.head ?? file.head).with(file.details).named(found.item.name),
                 found.object?.manifest)

@@ -12,31 +12,13 @@ import * as format from "../core/format.js";
 import {titleOfRoot} from "../core/locations.js";
 import {canShare} from "../core/roles.js";
 
-const actions = {
-    read: {icon: "shown", text: "Viewed"}, created: {icon: "plus", text: "Added"},
-    changed: {icon: "rename", text: "Edited"}, moved: {icon: "move", text: "Moved"},
-    deleted: {icon: "trash", text: "Deleted"}, permanentlyDeleted: {icon: "trash", text: "Permanently deleted"},
-    shared: {icon: "share", text: "Shared"}, unshared: {icon: "share", text: "Stopped sharing"},
-    linkCreated: {icon: "link", text: "Created a link to"}, linkDeleted: {icon: "link", text: "Deleted a link to"},
-    linkChanged: {icon: "link", text: "Edited a link to"}, linkCopied: {icon: "link", text: "Copied a link to"},
-    versionsDeleted: {icon: "trash", text: "Deleted versions of"},
-    lockBroken: {icon: "lock", text: "Unlocked"},
-    signedIn: {icon: "user", text: "Signed in"}, passwordChanged: {icon: "key", text: "Changed the password"},
-    userChanged: {icon: "user", text: "Updated the account"},
-    userRemoved: {icon: "user", text: "Deleted the account"},
-    twoFactorChanged: {icon: "key", text: "Changed two-factor authentication"},
-    passwordReset: {icon: "key", text: "Reset the password of"},
-    accessKeyCreated: {icon: "key", text: "Created the access key"},
-    accessKeyDeleted: {icon: "key", text: "Deleted the access key"},
-    memberAdded: {icon: "user", text: "Set the team role of"},
-    memberRemoved: {icon: "user", text: "Removed the team member"},
-    driveTransferred: {icon: "move", text: "Transferred the drive to"},
-};
-
-const changesOfAccount = {
-    created: "Created the account", promoted: "Granted admin role", demoted: "Removed admin role",
-    disabled: "Disabled", enabled: "Enabled", profile: "Updated the profile", quota: "Changed the quota",
-    buckets: "Changed the permission to create buckets",
+const icons = {
+    read: "shown", created: "plus", changed: "rename", renamed: "rename", moved: "move", restored: "versions",
+    deleted: "trash", permanentlyDeleted: "trash", versionsDeleted: "trash", shared: "share", unshared: "share",
+    linkCreated: "link", linkDeleted: "link", linkChanged: "link", linkCopied: "link", lockBroken: "lock",
+    signedIn: "user", signInFailed: "lock", userChanged: "user", userRemoved: "user", memberAdded: "user",
+    memberRemoved: "user", passwordChanged: "key", passwordReset: "key", twoFactorChanged: "key",
+    accessKeyCreated: "key", accessKeyDeleted: "key", driveTransferred: "move",
 };
 
 /** The colon keeps the key distinct from drive names. */
@@ -61,7 +43,7 @@ export class ActivityView {
             label: "Activity",
             columns: [
                 {key: "name", title: "Action", cell: entry => element("div", {class: "names"},
-                    element("span", {title: entry.name}, describe(entry)),
+                    element("span", {title: entry.description}, entry.description),
                     element("small", {}, `${entry.username} · ${format.date(entry.time)}`))},
                 {key: "user", title: "User", cell: entry => element("span", {}, entry.username)},
                 {key: "modified", title: "Date", cell: entry => element("span", {}, format.fullDate(entry.time))},
@@ -70,7 +52,7 @@ export class ActivityView {
                     return element("span", {title: origin}, origin);
                 }},
             ],
-            preview: ({action}) => icon(actions[action]?.icon ?? "file"),
+            preview: ({action}) => icon(icons[action] ?? "file"),
         });
         this.element = element("div", {class: "view activity"},
             element("header", {class: "top"}, tabs("activity"),
@@ -124,11 +106,4 @@ export class ActivityView {
             element("h2", {}, "No activity yet"),
             element("p", {}, "Activity by users and apps is kept for 90 days.")]));
     }
-}
-
-function describe({action, name, username, count, changes = []}) {
-    if (changes.length > 0) return `${changes.map(change => changesOfAccount[change]).join(", ")}: ${name}`;
-    const {text} = actions[action] ?? {text: action};
-    const isNamed = name !== username || /^(passwordReset|member|driveTransferred)/.test(action);
-    return `${text}${name && isNamed ? ` “${name}”` : ""}${count > 1 ? `, ${count} times` : ""}`;
 }

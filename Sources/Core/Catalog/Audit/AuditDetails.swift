@@ -1,0 +1,103 @@
+package import Primitives
+internal import Wire
+
+/// What an audited action changed, beyond the name of its item or account.
+package struct AuditDetails: Equatable, Sendable, ExpressibleByDictionaryLiteral {
+    /// Raw values are stored and never change. The files API exposes the case names.
+    package enum Key: UInt8, CaseIterable, Sendable {
+        /// The user or team that gained or lost a grant, or whose lock was broken.
+        case user = 1
+        /// The new role of a grant, link or team member, or `none`.
+        case role = 2
+        case previousRole = 3
+        case previousName = 4
+        /// The names of the folders between which an item was moved.
+        case previousFolder = 5
+        case folder = 6
+        /// The name of the file that a move has overwritten.
+        case replaced = 7
+        /// What changed in a file, if not its content: `metadata` or `properties`.
+        case changed = 8
+        /// A link's label.
+        case label = 9
+        /// When a link expires, in milliseconds since 1970, or `none`.
+        case expires = 10
+        /// A link's password: `set` or `none`.
+        case password = 11
+        /// A link's download limit, or `none`.
+        case maxDownloads = 12
+        /// Two-factor authentication: `on` or `off`.
+        case twoFactor = 13
+        /// A quota in bytes, or `none`.
+        case quota = 14
+        /// Why a sign-in failed.
+        case reason = 15
+    }
+
+    private static let valueLimitBytes = 1_024
+
+    private var values: [Key: String] = [:]
+
+    /// Creates details from the pairs that have a value.
+    package init(dictionaryLiteral pairs: (Key, String?)...) {
+        for (key, value) in pairs { self[key] = value }
+    }
+
+    package subscript(key: Key) -> String? {
+        get { self.values[key] }
+        set { self.values[key] = newValue?.prefix(bytes: Self.valueLimitBytes) }
+    }
+
+    package var isEmpty: Bool { self.values.isEmpty }
+
+    /// The details in the order of their keys.
+    package var pairs: [(key: Key, value: String)] {
+        self.values.sorted { $0.key.rawValue < $1.key.rawValue }
+    }
+
+    /// Returns the value for a setting that may be absent.
+    package static func text(_ setting: (some Any)?) -> String { setting.map { "\($0)" } ?? "none" }
+}
+
+extension AuditDetails {
+    /// Describes a link's label, and its settings that differ from before.
+    ///
+    /// - Parameter before: The previous state, or `nil` for a new link.
+    init(of link: DriveLink, after before: DriveLink?) {
+        self = [.label: link.label.isEmpty ? nil : link.label]
+        if link.terms.role != before?.terms.role { self[.role] = "\(link.terms.role)" }
+        if link.expires != before?.expires {
+            self[.expires] = Self.text(link.expires?.milliseconds)
+        }
+        if link.password != before?.password {
+            self[.password] = link.password == nil ? "none" : "set"
+        }
+        if link.terms.maxDownloads != before?.terms.maxDownloads {
+            self[.maxDownloads] = Self.text(link.terms.maxDownloads)
+        }
+    }
+}
+
+/// There is at least one pair, and the keys ascend.
+extension AuditDetails: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(UInt8(self.values.count))
+        for (key, value) in self.pairs {
+            writer.write(key.rawValue)
+            writer.writeString(value)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        var last: UInt8 = 0
+        for _ in 0..<(try reader.read(UInt8.self)) {
+            guard let key = Key(rawValue: try reader.read()), key.rawValue > last else {
+                throw .invalid(field: "details", offset: at)
+            }
+            self.values[key] = try reader.readString(field: "detail", limit: Self.valueLimitBytes)
+            last = key.rawValue
+        }
+        guard !self.isEmpty else { throw .invalid(field: "details", offset: at) }
+    }
+}

@@ -1,0 +1,106 @@
+import Catalog
+import Formats
+import Primitives
+
+/// An audit entry in words, as the web app and the command line show it.
+struct AuditDescription {
+    /// The name of the item or account.
+    let name: String
+    let changes: [AccountChange]
+    let details: AuditDetails
+    private let entry: AuditEntry
+
+    init(_ entry: AuditEntry) {
+        self.entry = entry
+        (self.name, self.changes) =
+            entry.item == nil ? AccountChange.parse(entry.name) : (entry.name, [])
+        var details = entry.details
+        if let time = details[.expires].flatMap({ Int64($0) }) {
+            details[.expires] = ISOTime.text(Timestamp(milliseconds: time))
+        }
+        self.details = details
+    }
+
+    /// A phrase such as `Shared “photos” with anna as editor`.
+    var text: String { self.action + (self.entry.count > 1 ? ", \(self.entry.count) times" : "") }
+
+    private var action: String {
+        let name = "“\(self.name)”"
+        return switch self.entry.action {
+        case .read: "Viewed \(name)"
+        case .created: "Added \(name)"
+        case .changed: "Edited \(self[.changed, "the ", " of "])\(name)"
+        case .renamed: "Renamed \(self[.previousName, "“", "” "])to \(name)"
+        case .moved:
+            "Moved \(name)" + self[.previousName, " (formerly “", "”)"]
+                + self[.previousFolder, " from “", "”"] + self[.folder, " to “", "”"]
+                + self[.replaced, " over “", "”"]
+        case .deleted: "Deleted \(name)" + self[.replaced, " by moving it over “", "”"]
+        case .restored: "Restored \(name)" + self[.folder, " to “", "”"]
+        case .permanentlyDeleted: "Permanently deleted \(name)"
+        case .shared:
+            "Shared \(name)" + self[.user, " with "] + self[.role, " as "]
+                + self[.previousRole, " instead of "]
+        case .unshared: "Stopped sharing \(name)" + self[.user, " with "]
+        case .linkCreated: "Created a link to \(name)" + self.linkSettings
+        case .linkChanged: "Edited a link to \(name)" + self.linkSettings
+        case .linkDeleted: "Deleted a link to \(name)" + self.linkSettings
+        case .linkCopied: "Copied a link to \(name)"
+        case .versionsDeleted: "Deleted versions of \(name)"
+        case .lockBroken: "Unlocked \(name)" + self[.user, ", locked by "]
+        case .signedIn: "Signed in"
+        case .signInFailed: "Failed to sign in" + self[.reason, ": "]
+        case .passwordChanged: "Changed the password"
+        case .userChanged: self.accountChange
+        case .userRemoved: "Deleted the account \(name)"
+        case .twoFactorChanged:
+            (self.details[.twoFactor].map { "Turned \($0)" } ?? "Changed")
+                + " two-factor authentication"
+        case .passwordReset: "Reset the password of \(name)"
+        case .accessKeyCreated: "Created the access key \(name)"
+        case .accessKeyDeleted: "Deleted the access key \(name)"
+        case .memberAdded: "Set the team role of \(name)" + self[.role, " to "]
+        case .memberRemoved: "Removed the team member \(name)"
+        case .driveTransferred: "Transferred the drive to \(name)"
+        }
+    }
+
+    /// Returns a detail between two texts, or nothing if the entry lacks it.
+    private subscript(key: AuditDetails.Key, before: String, after: String = "") -> String {
+        self.details[key].map { before + $0 + after } ?? ""
+    }
+
+    private var linkSettings: String {
+        let settings = [
+            self.details[.label].map { "“\($0)”" }, self.details[.role],
+            self.details[.password].map { $0 == "none" ? "no password" : "password set" },
+            self.details[.expires].map { $0 == "none" ? "no expiry" : "expires \($0)" },
+            self.details[.maxDownloads].map { "download limit \($0)" },
+        ].compactMap { $0 }
+        return settings.isEmpty ? "" : " (\(settings.joined(separator: ", ")))"
+    }
+
+    private var accountChange: String {
+        if let role = self.details[.role] {
+            return role == "none"
+                ? "Ended the membership in the team “\(self.name)”"
+                : "Set the role in the team “\(self.name)” to \(role)"
+        }
+        guard !self.changes.isEmpty else { return "Updated the account “\(self.name)”" }
+        return self.changes.map(self.text).joined(separator: ", ") + ": \(self.name)"
+    }
+
+    private func text(of change: AccountChange) -> String {
+        switch change {
+        case .created: "Created the account"
+        case .promoted: "Granted admin role"
+        case .demoted: "Removed admin role"
+        case .disabled: "Disabled"
+        case .enabled: "Enabled"
+        case .profile: "Updated the profile"
+        case .quota where self.details[.quota] == "none": "Removed the quota"
+        case .quota: "Changed the quota" + self[.quota, " to ", " bytes"]
+        case .buckets: "Changed the permission to create buckets"
+        }
+    }
+}

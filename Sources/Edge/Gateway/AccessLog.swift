@@ -1,0 +1,40 @@
+import HTTPSyntax
+import HTTPTransport
+import Primitives
+import Telemetry
+
+/// Writes a line for each request, on edges and cache nodes.
+///
+/// A line has nothing from the request's query, headers or body, where credentials are.
+package struct AccessLog: Sendable {
+    private let logger: Logger
+    private let level: LogLevel
+
+    /// - Parameter isOn: Whether to write at any log level. Otherwise the lines are debug output.
+    package init(isOn: Bool, logger: Logger) {
+        self.logger = (isOn ? logger.fixed(at: .info) : logger).component("access")
+        self.level = isOn ? .info : .debug
+    }
+
+    /// Records a request whose response has ended.
+    ///
+    /// - Parameter cache: How a cache node has handled the request.
+    package func record(
+        _ exchange: APIExchange, in span: Duration, cache: @autoclosure () -> String? = nil
+    ) {
+        guard self.logger.isEnabled(self.level) else { return }
+        let (head, prefix) = (exchange.head, String(decoding: exchange.bucketPrefix, as: UTF8.self))
+        var fields = [
+            ("request", exchange.id.text), ("client", exchange.clientAddress),
+            ("user", exchange.user ?? "-"), ("method", head.method.description),
+            ("path", prefix + head.redactedPath),
+            ("status", String((exchange.status ?? .internalError).rawValue)),
+            ("received", String(exchange.receivedBytes)), ("sent", String(exchange.sentBytes)),
+            ("microseconds", String(span.wholeNanoseconds / 1_000)),
+        ]
+        if let cause = exchange.cause { fields.append(("cause", cause)) }
+        if let peer = exchange.cacheNode { fields.append(("via", peer.node.description)) }
+        if let cache = cache() { fields.append(("cache", cache)) }
+        self.logger.write(self.level, "request", fields)
+    }
+}

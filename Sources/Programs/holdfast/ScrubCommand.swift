@@ -1,0 +1,74 @@
+import IORuntime
+import Node
+import Primitives
+import Settings
+import StoreNode
+
+/// `holdfast scrub`: verifies the chunks on the stores' disks, and shows the progress.
+enum ScrubCommand {
+    static let subcommand = Subcommand(
+        name: "scrub", summary: VerifyCommand.subcommand.summary,
+        help: """
+            Usage: holdfast scrub [status] [--node ID] [--dir DIR]
+
+            Read every chunk on every store from its disk and verify its checksums, at up to
+            --repair-rate-mib. Bad chunks are repaired from other copies. The command shows
+            the progress and waits. The scrub continues if you interrupt it, or if a node
+            restarts; run the command again to keep waiting. Exits with 1 if a chunk was bad
+            or a store didn't respond.
+
+            Each store also scrubs slowly by itself, every --scrub-interval (7 days).
+
+              status      only show each store's running and last scrub
+
+              --node ID   only this store
+              --dir DIR   the cluster's directory, if it isn't the default
+
+            """,
+        verbs: ["status"],
+        parser: OptionParser(values: ["dir", "node"], operands: 0...1, operandName: "status"),
+        run: { options, environment async throws(CommandError) in
+            if let verb = options.operands.first, verb != "status" {
+                throw .unknownCommand(verb, of: "scrub", ["status"])
+            }
+            let node: NodeID?
+            do throws(SettingsError) {
+                node = try SettingSources(options: options).number("node", in: 1...Int(Int32.max))
+                    .map { NodeID(UInt32($0)) }
+            } catch { throw .settings(error) }
+            let (directory, starts) = (try options.clusterDirectory(), options.operands.isEmpty)
+            var reports: [Scrubs.Report] = []
+            try await ClusterOperator.run(clusterDirectory: directory, in: environment) {
+                cluster, _ throws(OperatorError) in
+                let scrubs = try await Scrubs(of: cluster, node: node)
+                reports = starts ? await Self.run(scrubs) : await scrubs.reports()
+            }
+            for report in reports { OutputLine.write(report.description) }
+            if let silent = reports.first(where: { $0.status == nil }) {
+                throw .failed("node \(silent.node) isn't responding; see `holdfast status`")
+            }
+            guard starts, let bad = reports.first(where: { $0.status?.last?.badChunks != 0 })
+            else { return ExitStatus.success }
+            throw .failed(
+                "node \(bad.node) had bad chunks, and repairs them if another copy is intact. "
+                    + "Check its disk, then scrub again")
+        })
+
+    /// Shows the progress on one line of a terminal, and otherwise with a line for each percent.
+    private static func run(_ scrubs: Scrubs) async -> [Scrubs.Report] {
+        let isTerminal = Terminal.isTerminal(.errors)
+        var shown: UInt64?
+        defer { if isTerminal { Terminal.write("\r\u{1b}[K", to: .errors) } }
+        return await scrubs.run { reports in
+            let passes = reports.compactMap(\.pass)
+            let total = passes.reduce(0) { $0 &+ $1.totalChunks }
+            let checked = min(total, passes.reduce(0) { $0 &+ $1.checkedChunks })
+            let bad = passes.reduce(0) { $0 &+ $1.badChunks }
+            let percent = checked &* 100 / max(1, total)
+            guard isTerminal || percent != shown else { return }
+            shown = percent
+            let line = "scrubbing: \(percent) %, \(checked) of \(total) chunks, \(bad) bad"
+            Terminal.write(isTerminal ? "\r\(line)\u{1b}[K" : line + "\n", to: .errors)
+        }
+    }
+}

@@ -1,0 +1,38 @@
+import EdgeNode
+import Formats
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Testing
+
+@Suite struct AuditedReadTests {
+    @Test func `downloads and copies out of a drive are in its audit log`() throws {
+        try S3Client.run { s3, _ in
+            // The first access key belongs to `root`.
+            let root = try await APIClient(s3.anonymous.testbed, "root")
+            for name in ["a", "b", "c"] { try await root.put("root/\(name)", "text") }
+            try await s3.expect(200, "GET /root/a")
+            try await s3.expect(200, "PUT /photos/b", headers: [("x-amz-copy-source", "root/b")])
+            try await s3.expect(200, "HEAD /root/c")
+            try await root.wait(.seconds(11))
+            let log = try await root.get("audit").rows("entries", "action", "username", "name")
+            expectEqual(
+                log.filter { $0.hasPrefix("read") }.sorted(), ["read root a", "read root b"])
+        }
+    }
+
+    @Test func `a wrong signature is logged, and only a right one names its user`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.edge.logsAccess = true
+        try S3Client.run(settings) { s3, _ in
+            let url = s3.presign("GET /photos/a")
+            try await s3.anonymous.expect(404, "GET \(url)")
+            try await s3.anonymous.expect(403, "DELETE \(url)")
+            let lines = s3.anonymous.testbed.simulator.trace.lines
+            expectEqual(lines.count { $0.contains("invalid S3 key or signature") }, 1)
+            let access = lines.filter { $0.contains("path=/photos/a ") }
+            expectEqual(access.map { $0.contains("user=root") }, [true, false])
+            expectEqual(lines.filter { $0.contains("X-Amz-") }, [])
+        }
+    }
+}

@@ -1,0 +1,106 @@
+import ChunkStore
+import Node
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import StoreNode
+import Telemetry
+import Testing
+
+@Suite struct ScrubScenarioTests {
+    private static func run(
+        period: Duration = .seconds(86_400),
+        _ test: @escaping @Sendable (Testbed) async throws -> Void
+    ) throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        settings.janitor.scrubPeriod = period
+        settings.janitor.copyBytesPerSecond = 300_000
+        try Testbed(seed: 76, settings).run { testbed in
+            _ = try await testbed.putLarge(4)
+            try await testbed.wait("every store has every chunk") { testbed in
+                let counts = (0..<3).map {
+                    try? testbed.node($0).store?.counters.chunksStored.value
+                }
+                return Set(counts).count == 1
+            }
+            try await test(testbed)
+        }
+    }
+
+    /// Runs `holdfast scrub`, and returns each store's report.
+    private static func scrub(_ testbed: Testbed) async throws -> [Scrubs.Report] {
+        let admin = testbed.cluster.makeOperator()
+        let reports = await testbed.cluster.run(
+            on: testbed.cluster.clientMachine, timeout: .seconds(120)
+        ) { () -> [Scrubs.Report] in
+            let scrubs = try? await Scrubs(of: admin, node: nil)
+            return await scrubs?.run { _ in } ?? []
+        }
+        return try #require(reports)
+    }
+
+    private static func status(_ index: Int, _ testbed: Testbed) -> ScrubStatus? {
+        testbed.cluster.node(on: testbed[index])?.janitor?.scrubStatus
+    }
+
+    private static func corrupt(_ machine: SimulatedNode) throws {
+        let path = try #require(StoredSegment.path(on: machine))
+        #expect(machine.disk.flipBits(0x10, in: path, at: 10_000))
+    }
+
+    @Test func `an operator's scrub finds a bad chunk, and the next finds it repaired`() throws {
+        try Self.run { testbed in
+            try Self.corrupt(testbed[1])
+            let first = try await Self.scrub(testbed)
+            #expect(first.map { $0.status?.badChunks } == [0, 1, 0])
+            try await testbed.wait("the repair is logged") { testbed in
+                testbed.total { $0.janitor?.counters.copiesMade.value ?? 0 } > 0
+            }
+            #expect(
+                testbed.simulator.trace.lines.count { $0.contains("repaired a bad chunk") } == 1)
+            let second = try await Self.scrub(testbed)
+            #expect(second.map { $0.status?.badChunks } == [0, 0, 0])
+        }
+    }
+
+    @Test func `a scrub reports a store that is down, and doesn't wait for it`() throws {
+        try Self.run { testbed in
+            testbed[2].crash()
+            let reports = try await Self.scrub(testbed)
+            #expect(reports.map { $0.pass?.percent } == [100, 100, nil])
+        }
+    }
+
+    @Test func `a scrub that was due while its node was down is caught up`() throws {
+        try Self.run(period: .seconds(60)) { testbed in
+            testbed[1].crash()
+            try await testbed.simulator.loop.sleep(for: .seconds(60))
+            let restarted = testbed.simulator.now
+            testbed.cluster.restart(testbed[1])
+            try await testbed.wait("it has run") {
+                Self.status(1, $0)?.last?.checkedChunks ?? 0 > 0
+            }
+            #expect(testbed.simulator.now - restarted < .seconds(20))
+        }
+    }
+
+    @Test func `a restart continues a scrub where it stopped`() throws {
+        try Self.run(period: .seconds(40)) { testbed in
+            try await testbed.wait("a scrub is under way") {
+                Self.status(1, $0)?.current?.checkedChunks == 2
+            }
+            let janitor = try #require(try testbed.node(1).janitor)
+            _ = await testbed.cluster.run(on: testbed[1]) { await janitor.stop() }
+            let stopped = try #require(janitor.scrubStatus.current)
+            testbed[1].crash()
+            testbed.cluster.restart(testbed[1])
+            try await testbed.wait("it ends") {
+                Self.status(1, $0)?.last?.started == stopped.started
+            }
+            let read = try testbed.node(1).janitor?.counters.scrubbed.value
+            #expect(read == stopped.totalChunks - stopped.checkedChunks)
+        }
+    }
+}
