@@ -203,8 +203,8 @@ let all: [Target] = [
     module(
         "Sources/Client/Backup",
         """
-        Catalog ChunkProtocol ClusterClient Compression Cryptography IORuntime OrderedStorage
-        Primitives Wire
+        Catalog ChunkProtocol ClusterClient Compression Cryptography IORuntime MetaNode ObjectAccess
+        OrderedStorage Primitives Telemetry Wire
         """),
     module(
         "Sources/Client/FileClient",

@@ -19,6 +19,7 @@ package enum BackupError: Error, Equatable, Sendable {
     /// There is no backup of this name, or none at all if it is `nil`.
     case noBackup(name: String?)
     case cluster(ClusterError)
+    case restoreRefused(RestoreRefusal)
     /// Another process holds the lease.
     case busy
     case leaseLost
@@ -45,6 +46,7 @@ extension BackupError: CustomStringConvertible {
         case .noBackup(let name?): "there is no backup \(name); see 'holdfast backup list'"
         case .noBackup(nil): "the repository has no complete backup"
         case .cluster(let error): "\(error)"
+        case .restoreRefused(let refusal): "\(refusal)"
         case .busy:
             "another backup or prune is running; if it was killed, try again in two minutes"
         case .leaseLost: "the backup lease could not be renewed; check 'holdfast status', and retry"

@@ -76,6 +76,10 @@ package enum CallTable {
 
             Row(callers: .operator, kinds: [StoreCallKind.scrub]),
             Row(callers: .operator, commands: CommandTable.commands(proposedBy: .operator)),
+            // Restoring a backup.
+            Row(
+                callers: .operator, kinds: [StoreCallKind.putChunk],
+                commands: [ClearImport.self, ImportRows.self, AdoptSlots.self]),
         ]
     }
 

@@ -19,9 +19,9 @@ package struct GenerateCredentialRequest: WireMessage, Equatable {
         case .linkKey(let id):
             writer.write(UInt8(2))
             writer.writeString(id)
-        case .twoFactor(let user, let secret):
+        case .existing(let place, let secret):
             writer.write(UInt8(3))
-            user.encode(into: &writer)
+            place.encode(into: &writer)
             writer.writeBytes(secret)
         }
     }
@@ -36,9 +36,9 @@ package struct GenerateCredentialRequest: WireMessage, Equatable {
                 id: try reader.readString(
                     field: "link key", limit: CatalogLimits.linkKeyIDBytes.upperBound))
         case 3:
-            let user = try UserName(from: &reader)
-            self.credential = .twoFactor(
-                user, secret: Array(try reader.readBytes(field: "secret", limit: 64)))
+            let place = try SecretLocation(from: &reader)
+            self.credential = .existing(
+                place, secret: Array(try reader.readBytes(field: "secret", limit: 64)))
         default: throw .invalid(field: "credential", offset: at)
         }
     }
@@ -49,8 +49,8 @@ package enum NewCredential: Equatable, Sendable {
     case accessKey(AccessKeyID)
     /// An Ed25519 key pair.
     case linkKey(id: String)
-    /// An existing secret to wrap, which the user's authenticator app has confirmed.
-    case twoFactor(UserName, secret: [UInt8])
+    /// An existing secret to wrap, from an authenticator app or a backup.
+    case existing(SecretLocation, secret: [UInt8])
 }
 
 /// A new credential: its wrapped secret, and the part that the caller may see.

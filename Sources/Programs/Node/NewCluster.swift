@@ -92,10 +92,7 @@ package struct NewCluster: Sendable {
 
     package static let firstOwner = "root"
     /// The name of the first user.
-    package static let administrator: UserName = {
-        guard let name = UserName("admin") else { brokenInvariant("admin is a valid user name") }
-        return name
-    }()
+    package static let administrator = UserName.firstAdministrator
 
     package let cluster: ClusterID
     package let authority: CertificateAuthority

@@ -73,7 +73,9 @@ import Wire
             Set(CommandTable.commands.filter { isIncluded($0.rules.proposer) }.map { "\($0)" })
         }
         #expect(Self.commands(of: nodes) == names { $0 != .leader && $0 != .operator })
-        #expect(Self.commands(of: Self.operator) == names { $0 == .edge || $0 == .operator })
+        let operators = names { $0 == .edge || $0 == .operator }
+            .union(["ClearImport", "ImportRows", "AdoptSlots"])
+        #expect(Self.commands(of: Self.operator) == operators)
         #expect(Self.queries(of: nodes).count == QueryTable.queries.count)
     }
 

@@ -70,7 +70,7 @@ import Wire
                 ].map { RewrappedSecret(place: $0, old: [1, 2], new: [3]) }),
             .retireMasterKey(
                 RetireMasterKey(key: MasterKeyTests.masterKey(6), tableVersion: 9)),
-        ] + DeletionFormatTests.operations + RepairTests.operations
+        ] + DeletionFormatTests.operations + RepairTests.operations + RestoreTests.operations
             + SlotMoveFormatTests.operations + VersionSamples.operations + DriveSamples.operations
     }
 
@@ -140,7 +140,7 @@ import Wire
             .chunkStates([chunkKey(1), chunkKey(2)]), .revokedLinks(photos), .repairLedger,
             .pendingCopies(ListPendingCopies(node: NodeID(3), after: nil, limit: 9)),
             .holdings(ListHoldings(node: NodeID(3), after: chunkKey(1), limit: 9)),
-        ] + VersionSamples.queries + DriveSamples.queries
+        ] + RestoreTests.queries + VersionSamples.queries + DriveSamples.queries
 
     static func answers() throws -> [CatalogAnswer] {
         let bootstrap = try SystemTests.bootstrap()

@@ -20,7 +20,7 @@ package final class MetaSecrets: Sendable {
             "second factor of \(user)"  // A legacy name: it is associated data.
         }
 
-        static func of(_ place: SecretLocation) -> String {
+        package static func of(_ place: SecretLocation) -> String {
             switch place {
             case .bucket(let name): Self.bucket(name)
             case .accessKey(let id), .firstAccessKey(let id): Self.accessKey(id)
@@ -119,8 +119,8 @@ package final class MetaSecrets: Sendable {
                 brokenInvariant("a link key's seed has \(Ed25519PrivateKey.seedSizeBytes) bytes")
             }
             (revealed, context) = (privateKey.publicKeyBytes, Context.linkKey(id))
-        case .twoFactor(let user, let known):
-            (secret, revealed, context) = (known, [], Context.twoFactor(of: user))
+        case .existing(let place, let known):
+            (secret, revealed, context) = (known, [], Context.of(place))
         }
         return GeneratedCredential(
             wrapped: try self.wrap(

@@ -13,6 +13,7 @@ struct BootstrapEntry: Sendable {
     /// The attempts per leader, and the pause between them.
     private static let attempts = 20
     private static let pause: Duration = .milliseconds(250)
+    private static let maxVersionFloor: UInt64 = 1 << 28
 
     let group: GroupID
     let bootstrap: Bootstrap
@@ -31,7 +32,8 @@ struct BootstrapEntry: Sendable {
     }
 
     private func proposeOnce(through meta: MetaNode) async {
-        let commands = self.operations.map { CatalogCommand(operation: $0).encoded }
+        let random = meta.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let commands = self.operations(random: random).map { CatalogCommand(operation: $0).encoded }
         let answer = await meta.propose(ProposeRequest(group: self.group, commands: commands))
         switch answer {
         case .applied(_, let results):
@@ -51,16 +53,22 @@ struct BootstrapEntry: Sendable {
         }
     }
 
-    private var operations: [AnyCommand] {
+    private func operations(random: UInt64) -> [AnyCommand] {
         // The first access key and user are created in the same entry as their group's slots, so
         // group 0 need not keep them.
         guard self.group != .system else {
-            return [AnyCommand(self.bootstrap), AnyCommand(FinishBootstrap())]
+            return [
+                AnyCommand(self.bootstrap), AnyCommand(FinishBootstrap()),
+                AnyCommand(SeedIncarnations(random: random)),
+            ]
         }
         let key = self.bootstrap.firstAccessKey
+        // Edges identify a drive's key by the drive's version. A restore replaces the first user's
+        // drive with that of another cluster, so their versions must differ.
+        let floor = self.administrator == nil ? 0 : random % Self.maxVersionFloor
         var operations: [AnyCommand] = self.bootstrap.groupTable.slots
             .filter { $0.group == self.group }
-            .map { AnyCommand(AdoptSlots(slots: $0.slots, epoch: Epoch(1))) }
+            .map { AnyCommand(AdoptSlots(slots: $0.slots, epoch: Epoch(1), versionFloor: floor)) }
         if self.bootstrap.groupTable.group(owning: key.id.slot) == self.group {
             operations.append(AnyCommand(CreateAccessKey(key)))
         }

@@ -7,7 +7,7 @@ package struct Item: Equatable, Sendable {
     /// The parent folder, or the folder that the item was deleted from.
     package internal(set) var folder: ItemNumber
     package internal(set) var name: ItemName
-    package let created: Timestamp
+    package internal(set) var created: Timestamp
     /// When the item itself last changed.
     package internal(set) var updated: Timestamp
     package internal(set) var updatedBy: UserName

@@ -56,6 +56,11 @@ package enum CommandTable {
         DropRows.self,
         ExpireRows.self,
 
+        // Restoring a backup.
+        SeedIncarnations.self,
+        RecordRestore.self,
+        VacateSlots.self,
+
         // Users.
         CreateUser.self,
         ChangeUser.self,

@@ -84,6 +84,10 @@ package enum QueryTable {
         AppliedQuery.self,
         ConfigurationQuery.self,
 
+        // Restoring a backup.
+        RestoreQuery.self,
+        VacancyQuery.self,
+
         // The system group.
         ClusterQuery.self,
         TablesQuery.self,

@@ -51,6 +51,7 @@ package enum RowSchema {
         case .slot: SlotOwnership.self
         case .slotImport: SlotImport.self
         case .slotDrop: SlotDrop.self
+        case .restore: Restore.self
         case .ownedSlots: SlotTally.self
         case .bucket: Bucket.self
         case .accessKey: AccessKey.self

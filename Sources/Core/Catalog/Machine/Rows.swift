@@ -88,7 +88,8 @@ package struct Bucket: Equatable, Sendable {
     /// Distinguishes the bucket from earlier ones with the same name, which had different keys.
     package let version: VersionID
     package private(set) var owner: OwnerID
-    package let created: Timestamp
+    /// When the bucket was created. A restore resets it for drives, which gives them a new life.
+    package internal(set) var created: Timestamp
     /// The bucket's key, wrapped by the master key. It is empty if it was omitted from an answer.
     package private(set) var wrappedKey: [UInt8]
     package private(set) var links: BucketLinks

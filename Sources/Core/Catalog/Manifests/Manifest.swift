@@ -40,7 +40,7 @@ package struct ChunkReference: Equatable, Sendable {
     package let sealedLength: UInt32
     /// The nodes that held a copy when the chunk was written. The chunk's row lists the current
     /// holders; readers fetch it only if neither these nodes nor the homes have a copy.
-    package let holders: [NodeID]
+    package internal(set) var holders: [NodeID]
     /// The hashes of the block that ends with this chunk, if they were recorded.
     package var block: BlockDigest?
 

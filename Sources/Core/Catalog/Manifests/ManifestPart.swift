@@ -10,7 +10,7 @@ package struct ManifestPart: Equatable, Sendable {
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let modified: Timestamp
-    package let content: PartContent
+    package internal(set) var content: PartContent
 
     package init(
         number: PartNumber, size: UInt64, etag: ObjectETag, sha256: [UInt8]?,

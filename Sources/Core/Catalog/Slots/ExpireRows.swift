@@ -68,7 +68,7 @@ extension SlotRowName: WireMessage {
 
 extension SlotRowName {
     /// The row's slot, or `nil` if the key is too short to contain one.
-    var slot: Slot? {
+    package var slot: Slot? {
         let start = self.section.prefixBytes
         guard self.key.count >= start + 2 else { return nil }
         return Slot(rawValue: UInt16(self.key[start]) << 8 | UInt16(self.key[start + 1]))

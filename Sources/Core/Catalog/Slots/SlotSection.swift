@@ -120,6 +120,17 @@ package struct SlotRowName: Hashable, Comparable, Sendable {
         self.key = key
     }
 
+    /// Returns `nil` for an index entry, or a row of the group itself.
+    package init?(key: [UInt8], in family: Family) {
+        let found = Self.sections.first { $0.family == family && $0.keys.contains(key) }
+        guard let found else { return nil }
+        self.init(section: found.section, key: key)
+    }
+
+    private static let sections = SlotSection.allCases.map {
+        (section: $0, family: $0.family, keys: $0.keys(of: .all))
+    }
+
     package static func < (a: Self, b: Self) -> Bool {
         a.section == b.section ? KeyOrder.precedes(a.key, b.key) : a.section < b.section
     }

@@ -19,7 +19,7 @@ package struct MoveSlots: Command {
     package enum Outcome: CommandOutcome {
         /// The current state of the requested moves.
         case slotMoves([SlotMove])
-        /// Some of the slots are part of another move.
+        /// Some of the slots are part of another move, or a restore is in progress.
         case moveInProgress(Epoch)
         case noSuchGroup
         /// There would be more than `CatalogLimits.slotMoves` moves.
@@ -30,6 +30,9 @@ package struct MoveSlots: Command {
         guard var table = try entry.view.groupTable(), self.to != .system,
             table.descriptor(of: self.to) != nil
         else { return .noSuchGroup }
+        if let restore = try entry.view.restore(), !restore.isFinished {
+            return .moveInProgress(restore.epoch)
+        }
         var existing: [SlotMove] = []
         var begun: [SlotMove] = []
         for run in table.slots where run.group != self.to && run.slots.overlaps(self.slots) {

@@ -40,6 +40,12 @@ package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible
         "users", "webdav", "well-known", "www",
     ]
 
+    /// The user with which a new cluster begins.
+    package static let firstAdministrator: UserName = {
+        guard let name = UserName("admin") else { brokenInvariant("admin is a valid user name") }
+        return name
+    }()
+
     package static func < (a: Self, b: Self) -> Bool { a.text < b.text }
     package var description: String { self.text }
 }

@@ -37,7 +37,7 @@ extension Accounts {
         for _ in 0..<Self.wrappingAttempts {
             let made = try await self.mappingErrors { () async throws(ClusterError) in
                 try await self.cluster.generate(
-                    .twoFactor(user, secret: secret), deadline: deadline)
+                    .existing(.twoFactor(user), secret: secret), deadline: deadline)
             }
             let factor = TwoFactor(
                 wrappedSecret: made.wrapped, recoveryCodes: recovery.map { TokenHash(of: $0) },

@@ -9,7 +9,7 @@ import Telemetry
 import Wire
 
 /// Sends chunks to stores. This is the I/O shell of the `ChunkWrite` state machine.
-final class ChunkWriter: Sendable {
+package final class ChunkWriter: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let counters: StoreCounters
@@ -33,11 +33,11 @@ final class ChunkWriter: Sendable {
         }
     }
 
-    private func scores(of chunk: SealedChunk) -> StoreScores {
+    private func scores(of chunk: PutChunkRequest) -> StoreScores {
         self.scores[SizeClass(sealedBytes: chunk.sealedBytes).rawValue]
     }
 
-    init(
+    package init(
         environment: any Environment, cluster: ClusterClient, counters: StoreCounters
     ) {
         self.environment = environment
@@ -57,7 +57,19 @@ final class ChunkWriter: Sendable {
     func write(
         _ chunk: SealedChunk, slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> (reference: ChunkReference, placedBy: LayoutVersion) {
-        let (layout, partition, set) = try self.place(chunk, in: slot)
+        let put = PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames)
+        let stored = try await self.store(put, chunk.sealed, on: loop, deadline: deadline)
+        let reference = ChunkReference(
+            name: chunk.name, plainLength: UInt32(chunk.plainBytes),
+            sealedLength: UInt32(chunk.sealedBytes), holders: stored.holders)
+        return (reference, stored.placedBy)
+    }
+
+    /// Like `write`, for a chunk of which only the sealed frames are known.
+    package func store(
+        _ chunk: PutChunkRequest, _ sealed: [[UInt8]], on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> (holders: [NodeID], placedBy: LayoutVersion) {
+        let (layout, partition, set) = try self.place(chunk)
         let homes = layout.homes(of: partition)
         let scores = self.scores(of: chunk)
         var write = ChunkWrite(set, homes: homes)
@@ -66,7 +78,7 @@ final class ChunkWriter: Sendable {
             func send(to nodes: [NodeID]) {
                 for node in nodes {
                     if !homes.contains(node) { self.counters.handoffWrites.add() }
-                    group.addTask { await self.send(chunk, slot, to: node, deadline: deadline) }
+                    group.addTask { await self.send(chunk, sealed, to: node, deadline: deadline) }
                     let timeout =
                         self.cluster.isSuspect(node)
                         ? .zero : scores.timeout(with: node, at: self.environment.now)
@@ -97,11 +109,8 @@ final class ChunkWriter: Sendable {
         }
         switch write.outcome {
         case .durable(let holders, let exceptions):
-            let reference = ChunkReference(
-                name: chunk.name, plainLength: UInt32(chunk.plainBytes),
-                sealedLength: UInt32(chunk.sealedBytes), holders: holders)
             let isAtHome = exceptions.isEmpty && holders.count == layout.replicaCount
-            return (reference, isAtHome ? layout.version : .none)
+            return (holders, isAtHome ? layout.version : .none)
         case .diskFull:
             self.counters.refusedFull.add()
             throw .diskFull(
@@ -114,12 +123,12 @@ final class ChunkWriter: Sendable {
 
     /// Chooses a chunk's stores. Fails early if they are too few, or nothing could be committed.
     private func place(
-        _ chunk: SealedChunk, in slot: Slot
+        _ chunk: PutChunkRequest
     ) throws(AccessError) -> (Layout, Partition, WriteSet) {
         guard let layout = self.cluster.layout else {
             throw .unavailable("this node has not loaded the layout yet")
         }
-        if let group = self.cluster.group(owning: slot), self.cluster.isCutOff(from: group) {
+        if let group = self.cluster.group(owning: chunk.slot), self.cluster.isCutOff(from: group) {
             throw .unavailable("cannot reach a leader of group \(group)")
         }
         let partition = chunk.name.partition(partitionBits: layout.partitionBits)
@@ -131,11 +140,10 @@ final class ChunkWriter: Sendable {
     }
 
     private func send(
-        _ chunk: SealedChunk, _ slot: Slot, to node: NodeID, deadline: Instant
+        _ chunk: PutChunkRequest, _ sealed: [[UInt8]], to node: NodeID, deadline: Instant
     ) async -> SendOutcome {
-        let put = PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames)
         let request = PeerRequest(
-            kind: StoreCallKind.putChunk, head: put.encoded, body: chunk.sealed, isSealed: true)
+            kind: StoreCallKind.putChunk, head: chunk.encoded, body: sealed, isSealed: true)
         let begun = self.environment.now
         let response: PeerResponse
         do throws(CallError) {

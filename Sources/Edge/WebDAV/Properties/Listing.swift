@@ -3,6 +3,7 @@ import DriveAccess
 import Gateway
 import HTTPSyntax
 import IORuntime
+import ObjectAccess
 import Primitives
 
 /// Produces the `PROPFIND` entries of an item and optionally its children, one page at a time.
@@ -126,9 +127,15 @@ struct Listing {
     ) async throws(DAVProblem) {
         let place = page.place
         let isOpen = place.item.isFolder && !self.href.hasByteSuffix("/")
+        var driveCreated: Timestamp?
+        if self.wanted.includesFingerprint {
+            driveCreated = try await mappingErrors { () throws(DriveError) in
+                try await self.request.drives.open(self.drive, deadline: self.request.deadline)
+            }.bucket.created
+        }
         self.describe(
             place.item, in: place, at: isOpen ? self.href + "/" : self.href,
-            locks: page.locks(place.item), &response)
+            locks: page.locks(place.item), driveCreated: driveCreated, &response)
         guard self.hasChildren else { return }
         for found in self.mounts.present {
             let (mount, item) = (found.mount, found.place.item)
@@ -190,7 +197,7 @@ struct Listing {
 
     private func describe(
         _ item: Item, in place: LocatedItem, at href: String, as role: DriveRole? = nil,
-        locks: [Lock] = [], _ response: inout MultiStatus
+        locks: [Lock] = [], driveCreated: Timestamp? = nil, _ response: inout MultiStatus
     ) {
         let isSelf = item.number == place.item.number
         var view = ItemView(
@@ -202,6 +209,7 @@ struct Listing {
                 ancestors: place.ancestors + (isSelf ? [] : [item.number]),
                 now: self.request.drives.environment.wallClock)
         }
+        view.driveCreated = driveCreated
         view.availableBytes = self.availableBytes
         view.displayName = isSelf ? self.displayName : nil
         if isSelf, !self.isEntry {

@@ -24,6 +24,8 @@ package struct ItemView {
     var etag: String?
     /// Overrides the item's modification time.
     var modified: Timestamp?
+    /// When the drive was created or restored, if `oc:data-fingerprint` was requested.
+    var driveCreated: Timestamp?
 
     package init(_ item: Item, id: SyncID, owner: OwnerID, role: DriveRole, mount: MountedItem?) {
         self.item = item
@@ -135,6 +137,8 @@ struct LiveProperty: Sendable {
         },
         .text(.ownCloud("id")) { $0.id.text },
         .text(.ownCloud("fileid")) { "\($0.id.number)" },
+        // When this changes, a desktop client uploads what the server lacks instead of deleting it.
+        .text(.ownCloud("data-fingerprint")) { $0.driveCreated.map { "\($0.milliseconds)" } },
         .text(.ownCloud("permissions")) { $0.permissions },
         .text(.ownCloud("size")) { "\($0.item.bytes)" },
         .text(.ownCloud("owner-id")) { $0.owner.text },

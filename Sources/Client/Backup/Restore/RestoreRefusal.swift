@@ -1,0 +1,33 @@
+/// Why a backup cannot be restored into a cluster.
+package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
+    case notEmpty
+    /// See `RecordRestore.Outcome.notSeeded`.
+    case olderCluster
+    case slotsBusy
+    /// The backup has a row that this release cannot decode.
+    case unknownRow(String)
+    /// The cluster won't add the CloudFront key with this ID.
+    case signerKey(String)
+    /// The backup has no intact copy of a chunk.
+    case damagedChunk(String)
+
+    package var description: String {
+        switch self {
+        case .notEmpty:
+            "the cluster has users, buckets or files; restore into a new one, which 'holdfast "
+                + "server --data DIR' creates in an empty directory"
+        case .olderCluster: "an earlier release created this cluster; restore into a new one"
+        case .slotsBusy:
+            "a slot move or another restore is in progress; run this again when it has ended"
+        case .unknownRow(let reason):
+            "cannot decode a row of the backup (\(reason)); restore it with the release that "
+                + "created it, or a later one"
+        case .signerKey(let id):
+            "cannot add signing key \(id); delete the new cluster's own with 'holdfast key "
+                + "revoke', and run this again"
+        case .damagedChunk(let reason):
+            "\(reason); restore another backup, or pass --skip-damaged to continue without the "
+                + "files' damaged parts"
+        }
+    }
+}

@@ -1,0 +1,194 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import ObjectAccess
+import OrderedStorage
+import Primitives
+import Telemetry
+import Wire
+
+/// Restores a backup into a new cluster, in the steps that `Restore` describes. After an
+/// interruption, another run continues where this one stopped.
+package struct RestoreRun: Sendable {
+    /// What a run has imported so far, not counting earlier runs.
+    package struct Totals: Equatable, Sendable {
+        package var rows = 0
+        package var chunks = 0
+        package var sizeBytes: UInt64 = 0
+        /// The chunks that were skipped because the backup has no intact copy.
+        package var damagedChunks = 0
+    }
+
+    private static let callTimeout: Duration = .seconds(30)
+
+    let reader: BackupReader
+    let cluster: ClusterClient
+    let environment: any Environment
+    let chunks: ChunkWriter
+    private let source: String
+    /// Whether to restore without the chunks that are damaged, instead of failing.
+    package var skipsDamaged = false
+
+    /// - Parameters:
+    ///   - cluster: The operator's client of the new cluster.
+    ///   - build: Identifies this program. Another build starts over, because it may divide the
+    ///     rows into different batches.
+    package init(
+        _ reader: BackupReader, into cluster: ClusterClient, build: String,
+        environment: any Environment
+    ) {
+        self.reader = reader
+        self.cluster = cluster
+        self.environment = environment
+        self.chunks = ChunkWriter(
+            environment: environment, cluster: cluster, counters: StoreCounters(MetricsRegistry()))
+        let digest = reader.backup.groups.reduce(0) { $0 ^ $1.applied.digest }
+        self.source = "\(reader.backup.name) \(digest) \(build)"
+    }
+
+    var deadline: Instant { self.environment.now + Self.callTimeout }
+
+    /// Runs the restore.
+    ///
+    /// - Parameter progress: Called after each batch of rows.
+    /// - Returns: The totals, or `nil` if an earlier run has finished restoring this backup.
+    /// - Throws: `BackupError.restoreRefused` if the cluster isn't new and empty, or an error of
+    ///   the repository or the cluster.
+    package func run(progress: (Totals) -> Void) async throws(BackupError) -> Totals? {
+        let earlier = try await self.ask(RestoreQuery(), in: .system)
+            .flatMap { $0.source == self.source ? $0 : nil }
+        if earlier?.isFinished == true { return nil }
+        // Check everything before the first change, so that a refusal leaves the cluster as it was.
+        for range in try await self.ranges() {
+            let command = VacateSlots(slots: range.slots, epoch: earlier?.epoch ?? Epoch(.max))
+            _ = try Self.isVacant(try await self.ask(VacancyQuery(command), in: range.group))
+        }
+        let survey = try await self.survey()
+
+        let restore = try await self.record(isFinished: false)
+        let plan = RestorePlan(
+            survey, backupTime: self.reader.backup.time, started: restore.started)
+        var vacant: [SlotAssignment] = []
+        for range in try await self.ranges() {
+            let command = VacateSlots(slots: range.slots, epoch: restore.epoch)
+            if try Self.isVacant(try await self.decide(command, in: range.group)) {
+                vacant.append(range)
+            }
+        }
+        var importer = try await RowImporter(self, into: vacant, epoch: restore.epoch)
+        try await self.importRows(by: plan, with: &importer, progress: progress)
+        for key in survey.signerKeys { try await self.add(key) }
+        for range in vacant {
+            let adopt = AdoptSlots(
+                slots: range.slots, epoch: restore.epoch, versionFloor: plan.versionFloor)
+            guard case .slotsAdopted = try await self.decide(adopt, in: range.group) else {
+                throw .restoreRefused(.slotsBusy)
+            }
+        }
+        _ = try await self.record(isFinished: true)
+        return importer.totals
+    }
+
+    // MARK: Rows
+
+    private func survey() async throws(BackupError) -> RestoreSurvey {
+        var survey = RestoreSurvey()
+        for group in self.reader.backup.groups {
+            var cursor = try await self.reader.rows(of: group, in: CatalogFamilies.rows)
+            while let rows = try await cursor.next() {
+                do throws(FormatError) {
+                    for row in rows {
+                        try survey.note(row, applied: group.applied.index, isOwned: group.hasSlot)
+                    }
+                } catch { throw .restoreRefused(.unknownRow("\(error)")) }
+            }
+        }
+        return survey
+    }
+
+    private func importRows(
+        by plan: RestorePlan, with importer: inout RowImporter, progress: (Totals) -> Void
+    ) async throws(BackupError) {
+        for group in self.reader.backup.groups where !group.slots.isEmpty {
+            for family in CatalogFamilies.all {
+                var cursor = try await self.reader.rows(of: group, in: family)
+                while let rows = try await cursor.next() {
+                    for row in rows {
+                        guard let name = SlotRowName(key: row.key, in: family),
+                            let slot = name.slot, group.hasSlot(slot)
+                        else { continue }
+                        let restored: [RestoredRow]
+                        do { restored = try plan.rows(for: name, row.value) } catch {
+                            throw .restoreRefused(.unknownRow("\(error)"))
+                        }
+                        for next in restored {
+                            if try await importer.add(next, in: slot) { progress(importer.totals) }
+                        }
+                    }
+                }
+            }
+        }
+        try await importer.flush()
+    }
+
+    // MARK: The cluster
+
+    /// Returns the new cluster's ranges of slots.
+    private func ranges() async throws(BackupError) -> [SlotAssignment] {
+        do { try await self.cluster.refreshTables(by: self.deadline) } catch {
+            throw .cluster(error)
+        }
+        return self.cluster.groupTable?.slots ?? []
+    }
+
+    /// Returns `false` for slots that this restore has completed.
+    private static func isVacant(_ vacancy: Vacancy?) throws(BackupError) -> Bool {
+        switch vacancy {
+        case .vacant: return true
+        case .restored: return false
+        case .inUse: throw .restoreRefused(.notEmpty)
+        case .slotsBusy, nil: throw .restoreRefused(.slotsBusy)
+        }
+    }
+
+    private func record(isFinished: Bool) async throws(BackupError) -> Restore {
+        let record = RecordRestore(source: self.source, isFinished: isFinished)
+        if try await self.decide(record, in: .system) == .notSeeded {
+            throw .restoreRefused(.olderCluster)
+        }
+        guard let restore = try await self.ask(RestoreQuery(), in: .system),
+            restore.source == self.source
+        else { throw .restoreRefused(.slotsBusy) }
+        return restore
+    }
+
+    private func add(_ key: LinkKey) async throws(BackupError) {
+        guard try await self.decide(AddLinkKey(key), in: .system) == .linkKeyAdded else {
+            throw .restoreRefused(.signerKey(key.id))
+        }
+    }
+
+    func decide<C: Command>(_ command: C, in group: GroupID) async throws(BackupError) -> C.Outcome
+    {
+        let result: Result<C.Outcome, CommandRefusal>
+        do {
+            result = try await self.cluster.propose(command, in: group, deadline: self.deadline)
+        } catch { throw .cluster(error) }
+        do { return try result.get() } catch {
+            throw .cluster(.malformed("group \(group) refused \(C.self): \(error)"))
+        }
+    }
+
+    private func ask<Q: Query>(_ query: Q, in group: GroupID) async throws(BackupError) -> Q.Answer?
+    {
+        do {
+            return try await self.cluster.query(
+                query, in: group, freshness: .linearizable, deadline: self.deadline
+            ).found
+        } catch { throw .cluster(error) }
+    }
+}
+
+extension BackupRecord.Group {
+    fileprivate func hasSlot(_ slot: Slot) -> Bool { self.slots.contains { $0.contains(slot) } }
+}

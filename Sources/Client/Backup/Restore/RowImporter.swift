@@ -1,0 +1,184 @@
+import Catalog
+import ChunkProtocol
+import ClusterClient
+import Cryptography
+import IORuntime
+import MetaNode
+import ObjectAccess
+import Primitives
+
+/// Imports restored rows in batches, each after its chunks are durable.
+///
+/// Every run of a restore forms the same batches, and the groups count those that they have
+/// imported. A later run therefore skips them, with their chunks.
+struct RowImporter {
+    /// A batch ends with the row that reaches one of these limits. Its chunks and secrets are
+    /// handled concurrently, so the limits also bound memory.
+    private static let maxRowBytes = 96 << 10
+    private static let maxChunkBytes = 32 << 20
+    private static let maxCalls = 64
+
+    /// One range of slots, and the rows that wait for its next `ImportRows`.
+    private struct Target {
+        let range: SlotAssignment
+        /// The number of batches that the group had when this run began.
+        let imported: UInt64
+        /// Batch 0 is empty, and only asks for that number.
+        var number: UInt64 = 1
+        var rows: [RestoredRow] = []
+        var size = (rowBytes: 0, chunkBytes: 0, calls: 0)
+    }
+
+    private let run: RestoreRun
+    private let epoch: Epoch
+    private var targets: [Target] = []
+    private(set) var totals = RestoreRun.Totals()
+
+    /// Makes the groups erase any rows that aren't from this restore.
+    init(_ run: RestoreRun, into ranges: [SlotAssignment], epoch: Epoch) async throws(BackupError) {
+        self.run = run
+        self.epoch = epoch
+        for range in ranges {
+            let clear = ClearImport(slots: range.slots, epoch: epoch)
+            // Each command erases some rows.
+            while true {
+                guard case .rowsErased(let isDone) = try await run.decide(clear, in: range.group)
+                else { throw .restoreRefused(.slotsBusy) }
+                if isDone { break }
+            }
+            let imported = try await self.submit([], as: 0, to: range)
+            self.targets.append(Target(range: range, imported: imported))
+        }
+    }
+
+    /// Adds a row to its batch. Returns whether that filled the batch, which was then imported.
+    mutating func add(_ row: RestoredRow, in slot: Slot) async throws(BackupError) -> Bool {
+        // An earlier run has completed the slots that have no target.
+        guard let place = self.targets.firstIndex(where: { $0.range.slots.contains(slot) }) else {
+            return false
+        }
+        var size = self.targets[place].size
+        size.rowBytes += ImportedRow(name: row.name, value: nil).sizeBytes + row.valueBytes
+        switch row.content {
+        case .value: break
+        case .secret: size.calls += 1
+        case .chunk(_, let sealedBytes, _):
+            size.calls += 1
+            size.chunkBytes += sealedBytes
+        }
+        self.targets[place].size = size
+        self.targets[place].rows.append(row)
+        guard
+            size.rowBytes >= Self.maxRowBytes || size.chunkBytes >= Self.maxChunkBytes
+                || size.calls >= Self.maxCalls
+                || self.targets[place].rows.count >= CatalogLimits.rowsPerImport
+        else { return false }
+        try await self.flush(place)
+        return true
+    }
+
+    /// Imports the remaining rows.
+    mutating func flush() async throws(BackupError) {
+        for place in self.targets.indices { try await self.flush(place) }
+    }
+
+    private mutating func flush(_ place: Int) async throws(BackupError) {
+        let target = self.targets[place]
+        self.targets[place] = Target(
+            range: target.range, imported: target.imported, number: target.number + 1)
+        guard target.number >= target.imported else { return }
+        var rows: [ImportedRow] = []
+        var waiting: [RestoredRow] = []
+        for row in target.rows {
+            if case .value(let value) = row.content {
+                rows.append(ImportedRow(name: row.name, value: value))
+            } else {
+                waiting.append(row)
+            }
+        }
+        let results = await waiting.concurrentResults { [run] row throws(BackupError) in
+            try await run.value(of: row)
+        }
+        for (row, result) in zip(waiting, results) {
+            let found = try result.get()
+            rows.append(ImportedRow(name: row.name, value: found.value))
+            guard case .chunk = row.content else { continue }
+            if found.isDamaged { self.totals.damagedChunks += 1 } else { self.totals.chunks += 1 }
+        }
+        _ = try await self.submit(rows, as: target.number, to: target.range)
+        self.totals.rows += rows.count
+        self.totals.sizeBytes += UInt64(target.size.rowBytes + target.size.chunkBytes)
+    }
+
+    /// Returns the number of batches that the group has imported.
+    private func submit(
+        _ rows: [ImportedRow], as number: UInt64, to range: SlotAssignment
+    ) async throws(BackupError) -> UInt64 {
+        let command = ImportRows(slots: range.slots, epoch: self.epoch, batch: number, rows: rows)
+        switch try await self.run.decide(command, in: range.group) {
+        case .rowsImported(let batches): return batches
+        case .staleEpoch, .slotsNotImported: throw .restoreRefused(.slotsBusy)
+        case .malformed, .limitReached:
+            throw .restoreRefused(.unknownRow("group \(range.group) refused it"))
+        }
+    }
+}
+
+extension RestoreRun {
+    /// A store refuses a chunk while it is overloaded or restarting.
+    private static let writeAttempts = 10
+    private static let writePause: Duration = .seconds(1)
+
+    /// Rewraps a row's secret or stores its chunk, and returns the row's value.
+    fileprivate func value(
+        of row: RestoredRow
+    ) async throws(BackupError) -> (value: [UInt8], isDamaged: Bool) {
+        switch row.content {
+        case .value(let value): return (value, false)
+        case .secret(let secret, let value):
+            let envelope = try await self.rewrap(secret)
+            return (value(envelope), false)
+        case .chunk(let key, _, let value):
+            let holders = try await self.store(key)
+            return (value(holders), holders.isEmpty)
+        }
+    }
+
+    /// Has a meta node wrap the secret, so that the old master keys never reach the new cluster.
+    private func rewrap(_ secret: StoredSecret) async throws(BackupError) -> [UInt8] {
+        let plain: [UInt8]
+        do {
+            plain = try self.reader.backup.masterKeys.unwrap(
+                secret.envelope, context: MetaSecrets.Context.of(secret.place))
+        } catch { throw .damaged("cannot unwrap the \(secret.place): \(error)") }
+        do {
+            return try await self.cluster.generate(
+                .existing(secret.place, secret: plain), deadline: self.deadline
+            ).wrapped
+        } catch { throw .cluster(error) }
+    }
+
+    /// Copies a chunk to the stores, and returns its holders: none if it is damaged and skipped.
+    private func store(_ key: ChunkKey) async throws(BackupError) -> [NodeID] {
+        let chunk: SealedChunk
+        do { chunk = try await self.reader.chunk(key.name) } catch {
+            guard case .damaged = error else { throw error }
+            guard self.skipsDamaged else { throw .restoreRefused(.damagedChunk("\(error)")) }
+            return []
+        }
+        let put = PutChunkRequest(name: key.name, slot: key.slot, frames: chunk.frames)
+        var reason = ""
+        for _ in 0..<Self.writeAttempts {
+            do throws(AccessError) {
+                return try await self.chunks.store(
+                    put, [chunk.bytes], on: self.cluster.loop, deadline: self.deadline
+                ).holders
+            } catch {
+                if case .diskFull(let reason) = error { throw .cluster(.diskFull(reason)) }
+                reason = "\(error)"
+            }
+            do { try await self.cluster.loop.sleep(for: Self.writePause) } catch { break }
+        }
+        throw .cluster(.unavailable(reason))
+    }
+}

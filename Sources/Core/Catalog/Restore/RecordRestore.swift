@@ -1,0 +1,127 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Group 0's record of the latest restore from a backup.
+///
+/// A restore is a slot move whose source is a backup. The operator's process drives it:
+///
+/// 1. Group 0 assigns it an epoch, and refuses slot moves until it ends (`RecordRestore`).
+/// 2. Each data group gives up its slots, provided that they are unused (`VacateSlots`).
+/// 3. The groups erase their rows (`ClearImport`), and import those of the backup (`ImportRows`) as
+///    `RestorePlan` rewrites them.
+/// 4. Once all groups have all rows, they adopt the slots (`AdoptSlots`).
+///
+/// Every step can be repeated. A restore of another backup gets a later epoch, which fences this
+/// one.
+package struct Restore: Equatable, Sendable {
+    /// Identifies the backup, in at most 256 bytes.
+    package let source: String
+    /// The epoch in which the groups adopt the restored slots.
+    package let epoch: Epoch
+    package let started: Timestamp
+    package internal(set) var isFinished = false
+
+    static let key = [CatalogKeys.Kind.restore.rawValue]
+    fileprivate static let maxSourceBytes = 256
+
+    package init(source: String, epoch: Epoch, started: Timestamp) {
+        self.source = source
+        self.epoch = epoch
+        self.started = started
+    }
+}
+
+/// Records that a restore has started or finished.
+package struct RecordRestore: Command {
+    package static let rules = CommandRules(
+        tag: 173, scope: .systemGroup, proposer: .operator, isIdempotent: true)
+
+    /// See `Restore.source`.
+    package let source: String
+    package let isFinished: Bool
+
+    package init(source: String, isFinished: Bool) {
+        self.source = source
+        self.isFinished = isFinished
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case restoreRecorded = 173
+        /// A slot move is in progress, or another restore has replaced the one that is to finish.
+        case slotsBusy = 174
+        /// An earlier release created the cluster, without `SeedIncarnations`.
+        case notSeeded = 175
+    }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        if var restore = try entry.view.restore(), restore.source == self.source {
+            restore.isFinished = restore.isFinished || self.isFinished
+            entry.put(CatalogFamilies.rows, Restore.key, restore.encoded)
+            return .restoreRecorded
+        }
+        guard try entry.view.maxIncarnation() >= SeedIncarnations.minSeed else { return .notSeeded }
+        guard !self.isFinished, var table = try entry.view.groupTable(), table.moves.isEmpty else {
+            return .slotsBusy
+        }
+        table.epoch = Epoch(table.epoch.rawValue &+ 1)
+        entry.system.setMoves(in: table)
+        let restore = Restore(source: self.source, epoch: table.epoch, started: entry.now)
+        entry.put(CatalogFamilies.rows, Restore.key, restore.encoded)
+        return .restoreRecorded
+    }
+}
+
+/// Returns the latest restore, or `.absent` if there never was one.
+package struct RestoreQuery: Query {
+    package static let rules = QueryRules(tag: 173, answerTag: 173, mayAnswerFromMemory: true)
+
+    package init() {}
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Restore> {
+        try view.restore().map { .found($0) } ?? .absent
+    }
+}
+
+extension CatalogView {
+    func restore() throws(StoreError) -> Restore? {
+        try self.row(CatalogFamilies.rows, Restore.key)
+    }
+}
+
+extension Restore: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.writeString(self.source)
+        writer.write(self.epoch.rawValue)
+        writer.write(self.started)
+        writer.write(self.isFinished)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        self.source = try reader.readString(field: "source", limit: Self.maxSourceBytes)
+        self.epoch = Epoch(try reader.read())
+        self.started = try reader.readTimestamp()
+        self.isFinished = try reader.readBool()
+    }
+}
+
+extension RecordRestore: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeString(self.source)
+        writer.write(self.isFinished)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.source = try reader.readString(field: "source", limit: Restore.maxSourceBytes)
+        self.isFinished = try reader.readBool()
+    }
+}
+
+extension RestoreQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) {}
+    package init(from reader: inout ByteReader) throws(FormatError) {}
+}

@@ -1,0 +1,210 @@
+internal import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Rewrites a backup's slot rows for a new cluster. A kind of row that isn't named here is restored
+/// unchanged. The result depends only on the arguments, so an interrupted restore can resume.
+package struct RestorePlan: Sendable {
+    private let survey: RestoreSurvey
+    private let started: Timestamp
+    /// The number of item IDs and log indexes to skip, because the old cluster may have issued them
+    /// after the backup.
+    private let skippedIDs: UInt64
+
+    /// A drive issues fewer item IDs than this on average, and a group fewer log entries.
+    private static let maxIDsPerMillisecond: UInt64 = 10
+    /// The minimum allows for wrong clocks. The maximum leaves item IDs within Nextcloud's 40 bits.
+    private static let skippedIDsRange: ClosedRange<UInt64> = (1 << 24)...(1 << 36)
+
+    /// - Parameters:
+    ///   - survey: A survey of all the backup's groups.
+    ///   - backupTime: When the backup began.
+    ///   - started: When the restore began. It becomes the life of every drive.
+    package init(_ survey: RestoreSurvey, backupTime: Timestamp, started: Timestamp) {
+        self.survey = survey
+        self.started = started
+        let range = Self.skippedIDsRange
+        let age = UInt64(clamping: started.milliseconds &- backupTime.milliseconds)
+        self.skippedIDs = min(
+            range.lowerBound + min(age, range.upperBound) * Self.maxIDsPerMillisecond,
+            range.upperBound)
+    }
+
+    /// The `AdoptSlots.versionFloor` of all slots.
+    package var versionFloor: UInt64 { self.survey.maxVersionIndex &+ self.skippedIDs }
+
+    /// Returns the rows that replace a row of the backup. They are all in its slot.
+    ///
+    /// - Throws: `FormatError` if the row can't be decoded.
+    package func rows(for name: SlotRowName, _ value: [UInt8]) throws(FormatError) -> [RestoredRow]
+    {
+        func row(_ content: RestoredRow.Content?) -> [RestoredRow] {
+            content.map { [RestoredRow(name: name, content: $0, valueBytes: value.count)] } ?? []
+        }
+        switch name.section.rawValue {
+        case BucketRows.section: return row(self.content(of: try Bucket(decoding: value)))
+        case AccessKeyRows.section:
+            let key = try AccessKey(decoding: value)
+            let secret = StoredSecret(place: .accessKey(key.id), envelope: key.wrappedSecret)
+            return row(.secret(secret) { key.with(wrappedSecret: $0).encoded })
+        case TwoFactorRows.section:
+            let factor = try TwoFactor(decoding: value)
+            let user = try CatalogKeys.user(ofTwoFactor: name.key)
+            let secret = StoredSecret(place: .twoFactor(user), envelope: factor.wrappedSecret)
+            return row(.secret(secret) { factor.with(wrappedSecret: $0).encoded })
+        case ChunkRows.section:
+            let key = try CatalogKeys.chunk(ofKey: name.key)
+            return row(self.content(of: try ChunkRow(decoding: value), key))
+        case ItemRows.section:
+            var item = try Item(decoding: value)
+            let notices = self.notices(for: item, in: try CatalogKeys.drive(ofRow: name.key))
+            guard item.number == .root else { return row(.value(value)) + notices }
+            item.created = self.started
+            return row(.value(item.encoded)) + notices
+        case _: return row(try self.value(of: name, value).map { .value($0) })
+        }
+    }
+
+    /// Returns a row's new value, or `nil` to omit the row.
+    private func value(of name: SlotRowName, _ value: [UInt8]) throws(FormatError) -> [UInt8]? {
+        switch name.section.rawValue {
+        case UserSessionRows.section, LoginApprovalRows.section: return nil
+        // A charge may be for a bucket that the backup lacks. The leaders charge the others again.
+        case BucketChargeRows.section: return nil
+        case DriveRows.section:
+            var drive = try Drive(decoding: value)
+            let charged = self.survey.chargedBytes[try CatalogKeys.drive(ofRow: name.key)] ?? 0
+            drive.reservedBytes -= min(drive.reservedBytes, charged)
+            drive.nextItem = ItemNumber(rawValue: drive.nextItem.rawValue &+ self.skippedIDs)
+            return drive.encoded
+        case ManifestRows.section: return try ManifestRow(decoding: value).withoutHolders.encoded
+        case FingerprintRows.section:
+            let chunk = try ChunkReference(decoding: value)
+            return self.survey.unreferenced.contains(chunk.name)
+                ? nil : chunk.withoutHolders.encoded
+        case UserRows.section: return self.reconciled(try User(decoding: value)).encoded
+        case TeamRows.section: return self.reconciled(try Team(decoding: value)).encoded
+        case GrantRows.section:
+            // Otherwise whoever gets the name later would inherit the grant.
+            let recipient = try RestoreSurvey.Recipient(grantKey: name.key)
+            return self.survey.names.contains(recipient.name) ? value : nil
+        case ShareRows.section:
+            let notice = try Share(decoding: value).notice
+            let isValid =
+                notice.role == nil || self.survey.grants[notice.item]?[notice.recipient] != nil
+                || self.survey.driveOwners[notice.item.drive] == notice.recipient.owner
+            return isValid ? value : nil
+        case ShareNoticeRows.section:
+            let notice = try ShareNotice(decoding: value)
+            return self.unlistedGrant(on: notice.item, to: notice.recipient) == nil ? value : nil
+        case DriveJobRows.section:
+            // A move that resumed could delete its source although the copy is incomplete.
+            var job = try DriveJob(decoding: value)
+            if job.state == .running {
+                job.state = .failed(
+                    reason: "The server was restored from a backup. A partial copy may remain")
+            }
+            return job.encoded
+        case _: return value
+        }
+    }
+
+    // MARK: Secrets and chunks
+
+    private func content(of old: Bucket) -> RestoredRow.Content {
+        var bucket = old
+        if bucket.isDrive { bucket.created = self.started }
+        let secret = StoredSecret(place: .bucket(bucket.name), envelope: bucket.wrappedKey)
+        return .secret(secret) { [bucket] in bucket.with(wrappedKey: $0).encoded }
+    }
+
+    private func content(of old: ChunkRow, _ key: ChunkKey) -> RestoredRow.Content? {
+        guard old.references > 0 else { return nil }
+        return .chunk(key, sealedBytes: Int(old.sealedLength)) { holders in
+            // A group checks all chunks against the layout when it adopts slots.
+            ChunkRow(
+                lifecycle: old.lifecycle, sealedLength: old.sealedLength, holders: holders.sorted(),
+                fingerprint: old.fingerprint
+            ).encoded
+        }
+    }
+
+    // MARK: Memberships and shares
+
+    /// Keeps the memberships that the teams list too. The others began or ended during the backup.
+    private func reconciled(_ old: User) -> User {
+        var user = old
+        user.teams.removeAll { !self.survey.listed.contains(.init(user: old.name, team: $0.team)) }
+        return user
+    }
+
+    private func reconciled(_ old: Team) -> Team {
+        var team = old
+        team.members = old.members.compactMap { member in
+            self.survey.roles[.init(user: member.user, team: old.name)].map {
+                TeamMember(member.user, $0)
+            }
+        }
+        return team
+    }
+
+    /// Returns a grant if its recipient's list of shares lacks it, or shows another role.
+    private func unlistedGrant(on item: DriveItem, to name: UserName) -> Grant? {
+        guard let grant = self.survey.grants[item]?[name], self.survey.names.contains(name),
+            self.survey.shares[.init(name: name, item: item)] != grant.role
+        else { return nil }
+        return grant
+    }
+
+    /// Returns notices for an item's unlisted grants. They supersede anything in the backup.
+    private func notices(for item: Item, in drive: BucketName) -> [RestoredRow] {
+        let place = DriveItem(item.number, in: drive)
+        return (self.survey.grants[place] ?? [:]).keys.sorted().compactMap { name in
+            guard let grant = self.unlistedGrant(on: place, to: name) else { return nil }
+            let notice = ShareNotice(
+                item: place, recipient: name, role: grant.role,
+                name: item.number == .root ? drive.text : item.name.description,
+                isFolder: item.isFolder, sharedBy: grant.grantedBy,
+                change: .last(ofEntry: self.versionFloor))
+            let section = SlotSection(of: ShareNoticeRows.self)
+            return RestoredRow(
+                name: SlotRowName(section: section, key: CatalogKeys.shareNotice(notice)),
+                content: .value(notice.encoded), valueBytes: notice.encoded.count)
+        }
+    }
+}
+
+/// A row to import, whose value may still depend on the new cluster.
+package struct RestoredRow: Sendable {
+    package let name: SlotRowName
+    package let content: Content
+    /// The approximate size of the value.
+    package let valueBytes: Int
+
+    package enum Content: Sendable {
+        case value([UInt8])
+        /// The closure returns the value, given the secret wrapped by the new master key.
+        case secret(StoredSecret, @Sendable (_ envelope: [UInt8]) -> [UInt8])
+        /// The closure returns the value, given the new nodes that have stored the chunk.
+        case chunk(ChunkKey, sealedBytes: Int, @Sendable (_ holders: [NodeID]) -> [UInt8])
+    }
+}
+
+extension ChunkReference {
+    /// The reference without the old cluster's node IDs. Readers then ask the chunk's homes.
+    fileprivate var withoutHolders: ChunkReference {
+        var chunk = self
+        chunk.holders = []
+        return chunk
+    }
+}
+
+extension ManifestRow {
+    fileprivate var withoutHolders: ManifestRow {
+        let chunks = self.chunks.map(\.withoutHolders)
+        guard !chunks.isEmpty else { return self }
+        guard case .part(var part) = self else { return .root(.chunks(chunks)) }
+        part.content = .chunks(chunks)
+        return .part(part)
+    }
+}

@@ -1,0 +1,104 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// What a `RestorePlan` must know about other groups to rewrite a row. The groups of a backup were
+/// read at slightly different times, so they may disagree.
+///
+/// It takes about 100 bytes per user, drive, membership and share, and nothing per file.
+package struct RestoreSurvey: Sendable {
+    /// A user and one of their teams.
+    struct Member: Hashable {
+        let user: UserName
+        let team: UserName
+    }
+
+    /// A user or team, and an item that is shared with them.
+    struct Recipient: Hashable {
+        let name: UserName
+        let item: DriveItem
+    }
+
+    /// The names of all users and teams, including deleted ones.
+    private(set) var names: Set<UserName> = []
+    /// The memberships in users' rows.
+    private(set) var roles: [Member: DriveRole] = [:]
+    /// The memberships in teams' lists.
+    private(set) var listed: Set<Member> = []
+    private(set) var driveOwners: [BucketName: OwnerID] = [:]
+    private(set) var grants: [DriveItem: [UserName: Grant]] = [:]
+    /// The roles in recipients' lists of shares.
+    private(set) var shares: [Recipient: DriveRole] = [:]
+    /// The bytes that buckets have charged to each drive.
+    private(set) var chargedBytes: [BucketName: UInt64] = [:]
+    /// The chunks that are indexed for deduplication, but that no manifest references.
+    private(set) var unreferenced: Set<ChunkName> = []
+    /// An upper bound on the log index in any version.
+    private(set) var maxVersionIndex: UInt64 = 0
+    /// The public keys of CloudFront signers. Nothing else of group 0 is restored.
+    package private(set) var signerKeys: [LinkKey] = []
+
+    package init() {}
+
+    /// Notes a row of the `rows` family, unless it is in a slot that its group didn't own.
+    ///
+    /// - Parameters:
+    ///   - applied: The log index at which the row's group was read.
+    ///   - isOwned: Returns whether the group owned a slot.
+    /// - Throws: `FormatError` if the row can't be decoded.
+    package mutating func note(
+        _ row: KeyValue, applied: LogIndex, isOwned: (Slot) -> Bool
+    ) throws(FormatError) {
+        if let name = SlotRowName(key: row.key, in: CatalogFamilies.rows) {
+            if name.slot.map(isOwned) ?? false { try self.note(name, row.value) }
+        } else if row.key.first == CatalogKeys.Kind.slot.rawValue {
+            guard case .owned(_, let base) = try SlotOwnership(decoding: row.value) else { return }
+            self.maxVersionIndex = max(self.maxVersionIndex, applied.rawValue &+ base)
+        } else if row.key.starts(with: CatalogKeys.linkKeys) {
+            let key = try LinkKey(decoding: row.value)
+            if key.grant != nil { self.signerKeys.append(key) }
+        }
+    }
+
+    private mutating func note(_ row: SlotRowName, _ value: [UInt8]) throws(FormatError) {
+        switch row.section.rawValue {
+        case UserRows.section:
+            let user = try User(decoding: value)
+            self.names.insert(user.name)
+            for membership in user.teams {
+                self.roles[Member(user: user.name, team: membership.team)] = membership.role
+            }
+        case TeamRows.section:
+            let team = try Team(decoding: value)
+            self.names.insert(team.name)
+            self.listed.formUnion(team.members.map { Member(user: $0.user, team: team.name) })
+        case BucketRows.section:
+            let bucket = try Bucket(decoding: value)
+            if bucket.isDrive { self.driveOwners[bucket.name] = bucket.owner }
+        case GrantRows.section:
+            let recipient = try Recipient(grantKey: row.key)
+            self.grants[recipient.item, default: [:]][recipient.name] = try Grant(decoding: value)
+        case ShareRows.section:
+            let notice = try Share(decoding: value).notice
+            self.shares[Recipient(name: notice.recipient, item: notice.item)] = notice.role
+        case BucketChargeRows.section:
+            let drive = try CatalogKeys.drive(ofRow: row.key)
+            self.chargedBytes[drive] = try BucketCharges(decoding: value).totalBytes
+        case ChunkRows.section:
+            let chunk = try ChunkRow(decoding: value)
+            guard chunk.references == 0, chunk.fingerprint != nil else { return }
+            self.unreferenced.insert(try CatalogKeys.chunk(ofKey: row.key).name)
+        case _: break
+        }
+    }
+}
+
+extension RestoreSurvey.Recipient {
+    init(grantKey key: [UInt8]) throws(FormatError) {
+        let drive = try CatalogKeys.drive(ofRow: key)
+        do throws(StoreError) {
+            let (number, name) = try CatalogKeys.grant(ofKey: key)
+            self.init(name: name, item: DriveItem(number, in: drive))
+        } catch { throw .invalid(field: "grant key", offset: 0) }
+    }
+}

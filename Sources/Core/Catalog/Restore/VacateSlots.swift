@@ -1,0 +1,108 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Gives up unused slots, so that the group can import their rows from a backup. See `Restore`.
+package struct VacateSlots: Command {
+    package static let rules = CommandRules(
+        tag: 174, scope: .dataGroups, proposer: .operator, isIdempotent: true)
+
+    package let slots: SlotRange
+    /// The restore's epoch.
+    package let epoch: Epoch
+
+    package init(slots: SlotRange, epoch: Epoch) {
+        self.slots = slots
+        self.epoch = epoch
+    }
+
+    package typealias Outcome = Vacancy
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let known = try entry.view.ownerships(of: self.slots)
+        let vacancy = try entry.view.vacancy(of: self.slots, known, for: self.epoch)
+        guard vacancy == .vacant else { return vacancy }
+        var tally = try entry.view.ownedSlots()
+        for case (let slot, .owned(let epoch, let base)) in known {
+            let floor = entry.position.index.rawValue + base
+            entry.setOwnership(of: slot, .released(epoch, versionFloor: floor))
+            tally.remove(slot)
+        }
+        entry.put(CatalogFamilies.rows, CatalogKeys.ownedSlots, tally.row)
+        entry.invalidate(.slots(self.slots))
+        return .vacant
+    }
+}
+
+/// Whether a restore may replace the rows of slots.
+package enum Vacancy: UInt8, CommandOutcome {
+    /// The slots have no owner, or hold only the first administrator with an empty drive, and
+    /// access keys.
+    case vacant = 176
+    /// The group has adopted the slots in this restore.
+    case restored = 177
+    /// The slots hold another user, a team, a bucket, a file or a folder.
+    case inUse = 178
+    /// The group never owned some of the slots, or knows a later epoch.
+    case slotsBusy = 174
+}
+
+/// Returns the outcome that `VacateSlots` would have.
+package struct VacancyQuery: Query {
+    package static let rules = QueryRules(tag: 174, answerTag: 174, mayAnswerFromMemory: false)
+
+    package let command: VacateSlots
+
+    package init(_ command: VacateSlots) { self.command = command }
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Vacancy> {
+        let slots = self.command.slots
+        return .found(
+            try view.vacancy(of: slots, try view.ownerships(of: slots), for: self.command.epoch))
+    }
+}
+
+extension CatalogView {
+    fileprivate func vacancy(
+        of slots: SlotRange, _ known: [(Slot, SlotOwnership)], for epoch: Epoch
+    ) throws(StoreError) -> Vacancy {
+        guard known.count == slots.count, known.allSatisfy({ $0.1.epoch <= epoch }) else {
+            return .slotsBusy
+        }
+        let owned = known.filter { if case .owned = $0.1 { true } else { false } }
+        if owned.isEmpty { return .vacant }
+        if owned.allSatisfy({ $0.1.epoch == epoch }) { return .restored }
+        // Every user and team has a drive, and every drive has a bucket row and a root item.
+        let drive = UserName.firstAdministrator.drive
+        let allowed: [(any SlotRowKind.Type, [UInt8])] = [
+            (BucketRows.self, CatalogKeys.bucket(drive)),
+            (ItemLocationRows.self, CatalogKeys.itemLocation(.root, in: drive)),
+        ]
+        for (kind, key) in allowed {
+            let cursor = self.scan(kind.family, SlotSection(of: kind).keys(of: slots))
+            while let row = try cursor.next() {
+                if row.key != key { return .inUse }
+            }
+        }
+        return .vacant
+    }
+}
+
+extension VacateSlots: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.slots)
+        writer.write(self.epoch.rawValue)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()))
+    }
+}
+
+extension VacancyQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.write(self.command) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try VacateSlots(from: &reader))
+    }
+}

@@ -1,0 +1,247 @@
+import Catalog
+import CatalogNames
+import OrderedStorage
+import Primitives
+import Testing
+import Wire
+
+/// The commands that prepare a cluster for a restore.
+@Suite struct RestoreTests {
+    private static let vacate = VacateSlots(slots: photosSlots, epoch: Epoch(5))
+    static let operations = [
+        AnyCommand(SeedIncarnations(random: 7)),
+        AnyCommand(RecordRestore(source: "monday", isFinished: false)), AnyCommand(Self.vacate),
+    ]
+    static let queries = [AnyQuery(RestoreQuery()), AnyQuery(VacancyQuery(Self.vacate))]
+
+    private func system(isSeeded: Bool = true) throws -> CatalogGroup {
+        let group = CatalogGroup(.system)
+        try group.apply(operation: .bootstrap(try SystemTests.bootstrap()))
+        if isSeeded { _ = try group.decide(SeedIncarnations(random: .max)) }
+        return group
+    }
+
+    @Test func `incarnations start at a random number, and are seeded only once`() throws {
+        let group = try self.system()
+        #expect(try group.decide(AllocateIncarnation()) == .incarnation(1 << 63))
+        _ = try group.decide(SeedIncarnations(random: 0))
+        #expect(try group.decide(AllocateIncarnation()) == .incarnation(1 << 63 + 1))
+    }
+
+    @Test func `a cluster whose incarnations count from 1 refuses a restore`() throws {
+        let record = RecordRestore(source: "monday", isFinished: false)
+        #expect(try self.system(isSeeded: false).decide(record) == .notSeeded)
+    }
+
+    @Test func `a repeated restore keeps its epoch, and another backup's fences it`() throws {
+        let group = try self.system()
+        var epochs: [UInt64?] = []
+        for source in ["monday", "monday", "tuesday"] {
+            _ = try group.decide(RecordRestore(source: source, isFinished: false))
+            epochs.append(try RestoreQuery().answer(from: group.view).found?.epoch.rawValue)
+        }
+        #expect(epochs == [2, 2, 3])
+        #expect(try group.decide(RecordRestore(source: "monday", isFinished: true)) == .slotsBusy)
+    }
+
+    @Test func `restores and slot moves exclude each other`() throws {
+        let group = try self.system()
+        let move = MoveSlots(slots: .all, to: GroupID(1))
+        _ = try group.decide(RecordRestore(source: "monday", isFinished: false))
+        #expect(try group.decide(move) == .moveInProgress(Epoch(2)))
+        _ = try group.decide(RecordRestore(source: "monday", isFinished: true))
+        _ = try group.decide(move)
+        #expect(try group.decide(RecordRestore(source: "tuesday", isFinished: false)) == .slotsBusy)
+    }
+
+    @Test func `a bucket, a user or the administrator's first folder keeps slots in use`() throws {
+        #expect(try CatalogGroup.withBucket().decide(Self.vacate) == .inUse)
+        let admin = try DriveWorld(owner: .firstAdministrator)
+        try admin.change(admin.makeFolder(path("plans")))
+        for world in [admin, try DriveWorld()] {
+            let slots = SlotRange(first: world.owner.slot, last: world.owner.slot)
+            #expect(try world.group.decide(VacateSlots(slots: slots, epoch: Epoch(5))) == .inUse)
+            #expect(try world.item(ItemPath()) != nil)
+        }
+    }
+
+    @Test func `vacated slots have no owner, and a late duplicate leaves restored ones`() throws {
+        let (group, slot) = (try DriveWorld(owner: .firstAdministrator).group, user("admin").slot)
+        let (slots, epoch) = (SlotRange(first: slot, last: slot), Epoch(5))
+        #expect(try group.decide(VacateSlots(slots: slots, epoch: epoch)) == .vacant)
+        #expect(try group.view.ownedSlots() == SlotTally())
+        _ = try group.decide(ClearImport(slots: slots, epoch: epoch))
+        #expect(try group.decide(AdoptSlots(slots: slots, epoch: epoch)) == .slotsAdopted(epoch))
+        #expect(try group.decide(VacateSlots(slots: slots, epoch: epoch)) == .restored)
+        #expect(try group.decide(VacateSlots(slots: slots, epoch: Epoch(4))) == .slotsBusy)
+        #expect(try group.view.ownedSlots() == SlotTally(slots))
+    }
+}
+
+/// Restores groups that were read at different times into one group.
+@Suite struct RestorePlanTests {
+    private static let started = Timestamp(milliseconds: 9_000_000)
+    private let bob = user("bob")
+    private let crew = user("crew")
+
+    private func restored(_ groups: CatalogGroup...) throws -> CatalogGroup {
+        var survey = RestoreSurvey()
+        var rows: [(name: SlotRowName, value: [UInt8])] = []
+        for group in groups {
+            for family in CatalogFamilies.all {
+                let cursor = group.store.scan(family, .all)
+                while let row = try cursor.next() {
+                    if family == CatalogFamilies.rows {
+                        try survey.note(row, applied: group.index) { _ in true }
+                    }
+                    guard let name = SlotRowName(key: row.key, in: family) else { continue }
+                    rows.append((name, row.value))
+                }
+            }
+        }
+        let plan = RestorePlan(survey, backupTime: groups[0].time, started: Self.started)
+        let restored = try rows.flatMap { try plan.rows(for: $0.name, $0.value) }
+        let target = CatalogGroup()
+        for slot in Set(restored.compactMap(\.name.slot)).sorted() {
+            let (slots, epoch) = (SlotRange(first: slot, last: slot), Epoch(2))
+            let batch = restored.filter { $0.name.slot == slot }.map(Self.imported)
+            _ = try target.decide(ClearImport(slots: slots, epoch: epoch))
+            let outcome = try target.decide(
+                ImportRows(slots: slots, epoch: epoch, batch: 0, rows: batch))
+            #expect(outcome == .rowsImported(batches: 1))
+            _ = try target.decide(
+                AdoptSlots(slots: slots, epoch: epoch, versionFloor: plan.versionFloor))
+        }
+        try target.open(client)
+        return target
+    }
+
+    private static func imported(_ row: RestoredRow) -> ImportedRow {
+        switch row.content {
+        case .value(let value): ImportedRow(name: row.name, value: value)
+        case .secret(_, let value): ImportedRow(name: row.name, value: value([9]))
+        case .chunk(_, _, let value): ImportedRow(name: row.name, value: value([NodeID(9)]))
+        }
+    }
+
+    /// Returns the roles in a user's list of shares, after all notices are delivered.
+    private func shares(of name: UserName, in group: CatalogGroup) throws -> [DriveRole?] {
+        for notice in try group.view.shareNotices(limit: 9) {
+            _ = try group.decide(RecordShare(notice))
+        }
+        return unwrap(try SharesQuery(with: name).answer(from: group.view).found).map(\.notice.role)
+    }
+
+    /// Shares a folder with bob, and returns the notice, which is no longer queued.
+    private func share(_ role: DriveRole?, in world: DriveWorld) throws -> ShareNotice {
+        try world.change(SetGrant(role, to: self.bob, on: path("plans"), in: ada.drive, by: ada))
+        let notice = unwrap(try world.group.view.shareNotices(limit: 1).first)
+        _ = try world.group.decide(ConfirmNotice(notice))
+        return notice
+    }
+
+    private func worldWithFolder() throws -> DriveWorld {
+        let world = try DriveWorld()
+        try world.change(world.makeFolder(path("plans")))
+        return world
+    }
+
+    @Test func `a drive gets a new life, and IDs that the old cluster cannot have issued`() throws {
+        let old = try self.worldWithFolder()
+        let new = try DriveWorld(try self.restored(old.group))
+        #expect(try new.item(path("plans")) == old.item(path("plans")))
+        let bucket = unwrap(try new.group.view.bucket(ada.drive))
+        #expect(bucket.created == Self.started && bucket.wrappedKey == [9])
+        #expect(try new.item(ItemPath())?.created == Self.started)
+
+        let lost = try old.change(old.makeFolder(path("later"))).item
+        let next = try new.change(new.makeFolder(path("later"))).item
+        // The backup is 8,000 seconds old.
+        #expect(next.number.rawValue > lost.number.rawValue + 80_000_000)
+        #expect(next.change.rawValue > lost.change.rawValue + 80_000_000 << 16)
+    }
+
+    @Test func `only referenced chunks are restored, with their new holders`() throws {
+        let old = try CatalogGroup.withBucket()
+        try old.send(put("kept", chunks: [chunk(1, holders: [NodeID(4)])]))
+        try old.send(put("deleted", chunks: [chunk(2, holders: [NodeID(4)])]))
+        try old.send(delete("deleted"))
+        try old.sweep()
+        let new = try self.restored(old)
+        #expect(try new.view.chunk(chunk(1).name, in: photos.slot)?.holders == [NodeID(9)])
+        #expect(try new.view.chunk(chunk(2).name, in: photos.slot) == nil)
+        let head = unwrap(try new.view.head(key("kept"), in: photos))
+        #expect(try new.chunks(of: head.manifest, in: photos) == [chunk(1)])
+        #expect(try new.audit(ReferenceSums()).differing == [])
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func `a membership needs both the user's row and the team's list`(
+        isInRow: Bool, isListed: Bool
+    ) throws {
+        let (users, teams) = (try DriveWorld().group, CatalogGroup())
+        try teams.own([self.crew.slot])
+        _ = try teams.decide(CreateTeam(self.crew, wrappedKey: [1], quotaBytes: nil))
+        if isInRow { _ = try users.decide(SetMembership(of: ada, in: self.crew, as: .editor)) }
+        if isListed { _ = try teams.decide(SetTeamMember(ada, as: .manager, in: self.crew)) }
+        let view = try self.restored(users, teams).view
+        let roles: [DriveRole] = isInRow && isListed ? [.editor] : []
+        #expect(try view.users.user(ada)?.teams.map(\.role) == roles)
+        #expect(try view.users.team(self.crew)?.members.map(\.role) == roles)
+    }
+
+    @Test func `a grant that its recipient's group lacks is delivered again`() throws {
+        let (owner, recipient) = (try self.worldWithFolder(), try DriveWorld(owner: self.bob))
+        _ = try self.share(.editor, in: owner)
+        let new = try self.restored(owner.group, recipient.group)
+        #expect(try self.shares(of: self.bob, in: new) == [.editor])
+    }
+
+    @Test(arguments: [false, true])
+    func `the list of shares follows the drive's older grants`(isGranted: Bool) throws {
+        let (older, later) = (try self.worldWithFolder(), try self.worldWithFolder())
+        let recipient = try DriveWorld(owner: self.bob).group
+        _ = try recipient.decide(RecordShare(try self.share(.editor, in: later)))
+        if isGranted {
+            _ = try self.share(.editor, in: older)
+            _ = try recipient.decide(RecordShare(try self.share(nil, in: later)))
+        }
+        let new = try self.restored(older.group, recipient)
+        #expect(try self.shares(of: self.bob, in: new) == (isGranted ? [.editor] : []))
+    }
+
+    @Test func `a later user does not inherit a grant to a name that the backup lacks`() throws {
+        let old = try self.worldWithFolder()
+        let folder = try self.share(.editor, in: old).item.number
+        let new = try DriveWorld(try self.restored(old.group))
+        let query = ItemQuery(ItemPath(from: folder), in: ada.drive, for: self.bob)
+        #expect(try old.ask(query).found != nil)
+        #expect(try new.ask(query).found == nil)
+    }
+
+    @Test func `a running move fails, so that it does not delete its source`() throws {
+        let old = try DriveWorld()
+        let root = DriveItem(.root, in: ada.drive)
+        let job = DriveJob(
+            1, of: ada, started: old.group.time, source: root, sourceChange: photosVersion,
+            target: root, name: unwrap(ItemName("copy")), isMove: true, totalItems: 9, totalBytes: 9
+        )
+        try old.send(RecordJob(job, known: job.updated))
+        let jobs = try DriveWorld(try self.restored(old.group)).ask(JobsQuery(of: ada)).found
+        #expect(jobs?.map { $0.state == .running } == [false])
+    }
+
+    @Test func `a bucket that the backup lacks does not use up its owner's quota`() throws {
+        let old = try DriveWorld(quotaBytes: 100)
+        #expect(
+            try old.group.decide(ChargeBucket(photos, sizeBytes: 99, to: ada)) == .bucketCharged)
+        let new = try DriveWorld(try self.restored(old.group))
+        try new.change(new.put(path("file"), size: 50))
+    }
+}
+
+extension CatalogGroup {
+    fileprivate func decide<C: Command>(_ command: C) throws -> C.Outcome {
+        try unwrap(try self.apply(operation: AnyCommand(command))).outcome(of: C.self)
+    }
+}
