@@ -22,7 +22,7 @@ import Wire
 /// - `nodes`: see `KnownNodes`.
 /// - `running.conf`: `node.conf` with the settings of the last start applied.
 package struct NodeIdentity: Sendable {
-    package internal(set) var configuration: NodeConfiguration
+    package var configuration: NodeConfiguration
     package let authority: String
     package let node: CertifiedKey
     package let server: CertifiedKey

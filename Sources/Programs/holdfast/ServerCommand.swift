@@ -130,13 +130,14 @@ struct ServerCommand {
         guard configuration.roles.contains(.edge) else { return }
         let https = ShellVariables.Listeners(configuration).https.description
         let own = "https://" + (https.hasSuffix(":443") ? String(https.dropLast(4)) : https)
-        OutputLine.write(
+        let addresses =
             "Holdfast is at \(self.options.edge.publicURL?.description ?? own), and on this "
-                + "machine at http://\(configuration.edge.local)")
-        guard let password else { return }
+            + "machine at http://\(configuration.edge.local)"
+        guard let password else { return OutputLine.write(addresses) }
         let directory = self.options.identityDirectory
         OutputLine.write(
             """
+            \(addresses)
               username  \(NewCluster.administrator)
               password  \(password)
             Browsers warn until you install a certificate, or they trust \(directory)/ca.pem.

@@ -35,7 +35,7 @@ package final class SimulatedCluster: Sendable {
     /// A node and its machine.
     private struct Member: Sendable {
         let machine: SimulatedNode
-        let identity: NodeIdentity
+        var identity: NodeIdentity
         var process: Process?
     }
 
@@ -93,6 +93,15 @@ package final class SimulatedCluster: Sendable {
     package func lose(_ machine: SimulatedNode) {
         machine.crash()
         self.members.withLock { $0.removeAll { $0.machine === machine } }
+    }
+
+    /// Gives a machine another name, as `--host` does from its node's next start.
+    package func rename(_ machine: SimulatedNode, to host: String) {
+        self.simulator.network.rename(machine, to: host)
+        self.change(machine) { member in
+            let node = member.identity.configuration.node
+            member.identity.configuration.peers[node]?.host = host
+        }
     }
 
     private func change(_ machine: SimulatedNode, _ edit: (inout Member) -> Void) {

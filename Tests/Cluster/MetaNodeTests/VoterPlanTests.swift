@@ -102,6 +102,10 @@ struct VoterPlanTests {
         #expect(Self.plan(Self.table([1, 2, 3], leader: 1), nodes, silent: [4]) == nil)
     }
 
+    @Test func `a single node's leaderships are spread when the cluster grows`() {
+        #expect(Self.plan(Self.table([1], leader: 1), Self.nodes("abc"))?.leaders == [2, 3, 1])
+    }
+
     @Test func `a leaving node's leaderships are spread over the others`() {
         let nodes = Self.nodes("aabbc", draining: [1])
         let plan = Self.plan(Self.table([1, 2, 3, 4, 5], leader: 1), nodes)

@@ -84,6 +84,13 @@ extension SimulatedNetwork {
         }
     }
 
+    /// Makes a machine reachable only as `host` for new connections.
+    package func rename(_ node: SimulatedNode, to host: String) {
+        self.machines = self.machines.filter { $0.value !== node }
+        self.machines[host] = node
+        self.simulator.note("network", "\(node.name) is now \(host)")
+    }
+
     /// Partitions a machine from all others.
     package func isolate(_ node: SimulatedNode) {
         self.partition([node], from: self.simulator.nodes.filter { $0 !== node })
