@@ -102,7 +102,13 @@ struct ServerCommand {
         do throws(NodeError) {
             let identity = try await setup.identity(joining: self.token)
             let stop = try await self.start(identity, in: environment)
-            let password = try await setup.started(with: identity.configuration)
+            var password: String?
+            // A full or read-only disk must not stop a node that can serve.
+            do throws(NodeError) {
+                password = try await setup.started(with: identity.configuration)
+            } catch {
+                ErrorLine.note("operator commands may not find this node: \(error)")
+            }
             self.printWelcome(identity.configuration, password: password)
             return stop
         } catch { throw .failed("\(error)") }

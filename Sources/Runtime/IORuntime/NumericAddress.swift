@@ -1,6 +1,7 @@
 import CLinux
 import Glibc
 import Primitives
+import Synchronization
 
 /// An IPv4 or IPv6 socket address in the kernel's representation.
 struct NumericAddress: Sendable {
@@ -63,21 +64,30 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
     var timerPosition = TimerHeap.unarmed
     private var waiter: UnsafeContinuation<[NumericAddress]?, Never>?
 
+    /// The most lookups that a process runs at once. Further ones fail.
+    private static let maxRunning = 256
+    private static let running = Atomic(0)
+
     private init() {}
 
-    /// Resolves `name` on a thread of `pool`. Must be called on `loop`.
+    /// Resolves `name`. Must be called on `loop`.
+    ///
+    /// Each lookup has its own thread. In a pool, the names of dead peers, whose lookups can block
+    /// for many seconds, would keep those of live ones waiting.
     static func addresses(
-        of name: SocketAddress, on loop: EpollLoop, pool: BlockingPool, deadline: Instant
+        of name: SocketAddress, on loop: EpollLoop, deadline: Instant
     ) async throws(StreamError) -> [NumericAddress] {
+        guard Self.running.add(1, ordering: .relaxed).newValue <= Self.maxRunning else {
+            Self.running.subtract(1, ordering: .relaxed)
+            throw .system(call: "getaddrinfo", errno: EAGAIN)
+        }
         let lookup = NameLookup()
         let found = await withUnsafeContinuation { waiter in
             lookup.waiter = waiter
             loop.schedule(deadline, lookup)
-            pool.submit {
-                // While DNS is down, redials arrive faster than lookups time out. The timer has
-                // ended this one, and running it would let the queue grow without bound.
-                guard holdfast_monotonic_time() < deadline.nanoseconds else { return }
+            PosixThread.start(name: "resolver") {
                 let found = NumericAddress.resolveBlocking(name)
+                Self.running.subtract(1, ordering: .relaxed)
                 loop.execute {
                     loop.disarm(lookup)
                     lookup.end(found)

@@ -2,7 +2,7 @@ import CLinux
 import Glibc
 import Primitives
 
-/// Starts the threads of event loops and pools. No other code starts threads.
+/// Starts the threads of event loops, pools and DNS lookups. No other code starts threads.
 enum PosixThread {
     private final class Work: Sendable {
         let name: String

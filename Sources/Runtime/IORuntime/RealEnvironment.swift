@@ -6,8 +6,6 @@ import Synchronization
 /// The production `Environment`: epoll loops, thread pools, and the machine's files and clocks. It
 /// requires Linux 5.11 or later, for epoll_pwait2.
 package final class RealEnvironment: Environment {
-    /// DNS lookups have their own threads, because they can block for many seconds.
-    private static let resolverThreads = 2
     /// Longer log lines are truncated. This is PIPE_BUF, the size up to which pipe writes are
     /// atomic.
     private static let logLineBytes = 4096
@@ -19,7 +17,6 @@ package final class RealEnvironment: Environment {
     private let scan: BlockingPool
     private let raftLog: BlockingPool
     private let compute: BlockingPool
-    private let resolver: BlockingPool
     private let listeners = ListenerRegistry()
     private let droppedLogLines = Mutex(0)
 
@@ -37,7 +34,6 @@ package final class RealEnvironment: Environment {
         self.scan = BlockingPool(lane: .scan)
         self.raftLog = BlockingPool(lane: .log)
         self.compute = BlockingPool(lane: .compute)
-        self.resolver = BlockingPool(name: "resolver", threadCount: Self.resolverThreads)
     }
 
     /// Closes all sockets and stops all threads. Tasks never resume, so use this only in tests.
@@ -45,7 +41,6 @@ package final class RealEnvironment: Environment {
         for loop in self.epollLoops { loop.stop() }
         for pool in [
             self.disk, self.cache, self.metadata, self.scan, self.raftLog, self.compute,
-            self.resolver,
         ] {
             pool.stop()
         }
@@ -94,7 +89,7 @@ extension RealEnvironment {
                     [numeric]
                 } else {
                     try await NameLookup.addresses(
-                        of: address, on: loop, pool: self.resolver, deadline: deadline)
+                        of: address, on: loop, deadline: deadline)
                 }
             return try await TCPStream.connect(
                 to: addresses, named: address, on: loop, deadline: deadline)

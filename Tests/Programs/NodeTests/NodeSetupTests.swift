@@ -1,3 +1,4 @@
+import Catalog
 import IORuntime
 import Node
 import Primitives
