@@ -116,8 +116,8 @@ let all: [Target] = [
     module(
         "Sources/Cluster/ClusterClient",
         """
-        CachePolicy Catalog ChunkProtocol IORuntime PeerTransport Placement Primitives Signing
-        Telemetry Wire
+        CachePolicy Catalog ChunkProtocol IORuntime OrderedStorage PeerTransport Placement
+        Primitives Signing Telemetry Wire
         """),
     module(
         "Sources/Cluster/MetaNode",
@@ -203,8 +203,9 @@ let all: [Target] = [
     module(
         "Sources/Client/Backup",
         """
-        Catalog ChunkProtocol ClusterClient Compression Cryptography IORuntime MetaNode ObjectAccess
-        OrderedStorage Primitives Telemetry Wire
+        Catalog ChunkProtocol ClusterClient Compression Cryptography FileClient Formats HTTPSyntax
+        HTTPTransport IORuntime MetaNode ObjectAccess OrderedStorage PeerTransport Placement
+        Primitives Signing Telemetry Wire
         """),
     module(
         "Sources/Client/FileClient",
@@ -220,16 +221,17 @@ let all: [Target] = [
     module(
         "Sources/Programs/Node",
         """
-        CacheNode Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography DriveAccess
-        EdgeNode Formats Gateway HTTPSyntax HTTPTransport IORuntime MetaNode ObjectAccess
-        OrderedStorage PeerTransport Placement Primitives Settings Signing StoreNode Telemetry Wire
+        Backup CacheNode Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
+        DriveAccess EdgeNode Formats Gateway HTTPSyntax HTTPTransport IORuntime MetaNode
+        ObjectAccess OrderedStorage PeerTransport Placement Primitives Settings Signing StoreNode
+        Telemetry Wire
         """),
     program(
         "Sources/Programs/holdfast",
         """
-        CThumbnail Catalog ChunkStore Cryptography DriveAccess EdgeNode FileClient Formats Gateway
-        IORuntime Node OrderedStorage Primitives RocksStore Settings Signing StoreNode SyncAgent
-        SyncPlan Telemetry
+        Backup CThumbnail Catalog ChunkStore Cryptography DriveAccess EdgeNode FileClient Formats
+        Gateway IORuntime Node OrderedStorage Primitives RocksStore Settings Signing StoreNode
+        SyncAgent SyncPlan Telemetry
         """),
 
     module(

@@ -20,7 +20,7 @@ package struct BackupRecord: Sendable {
         /// The slots that the group owned, in order. Ignore its rows of other slots, which belong
         /// to a move in progress.
         package let slots: [SlotRange]
-        /// The `PageList` of each family, in the order of `CatalogFamilies.all`.
+        /// The blob that lists the `Page`s of each family, in the order of `CatalogFamilies.all`.
         let pageLists: [BlobID]
     }
 
@@ -33,12 +33,17 @@ package struct BackupRecord: Sendable {
     /// The size of all rows and chunks, including those that earlier backups have too.
     package let sizeBytes: UInt64
 
-    /// The time in the form `20261227T103920.123Z`, which sorts in order of time.
-    package var name: String {
+    package var name: String { Self.name(at: self.time) }
+
+    /// Returns whether a file is a backup, and not what an interrupted write has left.
+    static func isName(_ name: String) -> Bool { name.hasSuffix("Z") }
+
+    /// Returns the time in the form `20261227T103920.123Z`, which sorts in order of time.
+    static func name(at time: Timestamp) -> String {
         func digits(_ number: Int, _ count: Int = 2) -> String {
             String(repeating: "0", count: max(0, count - "\(number)".utf8.count)) + "\(number)"
         }
-        let time = CalendarTime(self.time)
+        let time = CalendarTime(time)
         return digits(time.year, 4) + digits(time.month) + digits(time.day) + "T"
             + digits(time.hour) + digits(time.minute) + digits(time.second) + "."
             + digits(time.millisecond, 3) + "Z"

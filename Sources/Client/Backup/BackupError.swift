@@ -22,9 +22,22 @@ package enum BackupError: Error, Equatable, Sendable {
     case restoreRefused(RestoreRefusal)
     /// Another process holds the lease.
     case busy
+    /// Another process has held the lease since this one acquired it.
     case leaseLost
     /// No store supplied an intact copy of this many chunks.
     case unreadableChunks(count: Int, first: ChunkName)
+    case cancelled
+
+    /// Whether something in the repository is lost, so that a retry can't help.
+    var isDamage: Bool {
+        if case .damaged = self { true } else if case .notFound = self { true } else { false }
+    }
+
+    static func mapping<Value>(
+        _ work: () async throws(ClusterError) -> Value
+    ) async throws(BackupError) -> Value {
+        do throws(ClusterError) { return try await work() } catch { throw .cluster(error) }
+    }
 }
 
 extension BackupError: CustomStringConvertible {
@@ -45,11 +58,12 @@ extension BackupError: CustomStringConvertible {
                 + "with a meta node's master.keys"
         case .noBackup(let name?): "there is no backup \(name); see 'holdfast backup list'"
         case .noBackup(nil): "the repository has no complete backup"
-        case .cluster(let error): "\(error)"
+        case .cluster(let error): "\(error); see 'holdfast status'"
         case .restoreRefused(let refusal): "\(refusal)"
         case .busy:
-            "another backup or prune is running; if it was killed, try again in two minutes"
-        case .leaseLost: "the backup lease could not be renewed; check 'holdfast status', and retry"
+            "another backup or prune is running; if it was killed, try again in a minute"
+        case .leaseLost: "another backup or prune began while this one was stalled; try again"
+        case .cancelled: "cancelled"
         case .unreadableChunks(let count, let first):
             "no store has an intact copy of \(count) chunk(s), such as \(first); check "
                 + "'holdfast status', and retry"

@@ -16,11 +16,7 @@ package struct BackupReader: Sendable {
         of group: BackupRecord.Group, in family: Family, _ range: KeyRange = .all
     ) async throws(BackupError) -> RowCursor {
         let pages = try await self.blobs.pages(of: group, in: family)
-        let first = pages.lastIndex { !range.start.lexicographicallyPrecedes($0.firstKey) } ?? 0
-        let wanted = pages[first...].prefix { page in
-            range.end.map { page.firstKey.lexicographicallyPrecedes($0) } ?? true
-        }
-        return RowCursor(blobs: self.blobs, range: range, pages: wanted)
+        return RowCursor(blobs: self.blobs, range: range, pages: pages.covering(range))
     }
 
     /// Returns a chunk as the stores had it. The backup has the chunks whose rows are `referenced`.

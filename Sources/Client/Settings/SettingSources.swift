@@ -10,7 +10,7 @@ import Primitives
 /// for all three: `--edges`, `HOLDFAST_EDGES` and `edges = …`.
 package struct SettingSources: Sendable {
     private let options: ParsedOptions
-    private let variables: [String: String]
+    package let variables: [String: String]
     private let file: SettingsFile?
 
     package init(

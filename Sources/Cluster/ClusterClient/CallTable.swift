@@ -74,6 +74,11 @@ package enum CallTable {
                 ],
                 commands: CommandTable.commands(proposedBy: .metaNode)),
 
+            // Backups, which read every row and every encrypted chunk.
+            Row(
+                callers: [.meta, .operator], kinds: [MetaCallKind.view, StoreCallKind.copyChunk],
+                commands: [SetBackupLease.self, RecordBackup.self]),
+
             Row(callers: .operator, kinds: [StoreCallKind.scrub]),
             Row(callers: .operator, commands: CommandTable.commands(proposedBy: .operator)),
             // Restoring a backup.

@@ -29,6 +29,8 @@ package enum MetaCallKind {
     package static let snapshotPiece: UInt16 = 0x0131
     /// A `SnapshotWantedRequest` from a replica that has lost its state but not its log.
     package static let snapshotWanted: UInt16 = 0x0132
+    /// A `ViewCall` from a backup.
+    package static let view: UInt16 = 0x0134
     package static let follow: UInt16 = 0x0140
     package static let readIndex: UInt16 = 0x0141
     package static let syncNotes: UInt16 = 0x0150

@@ -218,6 +218,7 @@ package actor MetaNode {
         self.phase = .stopped
         for group in self.groupOrder { self.groups[group]?.giveUpAll() }
         self.logQueue.end()
+        self.snapshotSender.views.closeAll()
     }
 
     /// Stops the role and ends the process.

@@ -237,10 +237,7 @@ package final class RequestAuthenticator: Sendable {
         of key: AccessKey, deadline: Instant
     ) async throws(ClusterError) -> Principal? {
         let user = try await self.cluster.user(key.owner, deadline: deadline)
-        // Backups include the files of disabled users.
-        guard user?.isDisabled != true || key.id.isForBackup, !key.isRevoked(by: user) else {
-            return nil
-        }
+        guard user?.isDisabled != true, !key.isRevoked(by: user) else { return nil }
         return Principal(key, teams: user?.teams ?? [])
     }
 

@@ -37,14 +37,6 @@ extension ClusterOperator {
         guard let id = AccessKeyID(name) else {
             brokenInvariant("\(name) is a valid access key ID")
         }
-        let secret = try await self.createAccessKey(id, for: owner)
-        return (id, secret)
-    }
-
-    /// Creates an access key with the given ID, and returns its secret.
-    func createAccessKey(
-        _ id: AccessKeyID, for owner: OwnerID
-    ) async throws(OperatorError) -> String {
         let epoch = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.user(owner, deadline: self.deadline)?.keyEpoch ?? 0
         }
@@ -54,7 +46,7 @@ extension ClusterOperator {
                 id: id, owner: owner, state: .active, wrappedSecret: made.wrapped, epoch: epoch)
             return AddResult(try await self.submit(CreateAccessKey(key)))
         }
-        return String(decoding: made.revealed, as: UTF8.self)
+        return (id, String(decoding: made.revealed, as: UTF8.self))
     }
 
     /// Disables or enables an access key.

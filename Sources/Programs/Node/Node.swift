@@ -33,6 +33,7 @@ package final class Node: Sendable {
     /// 1 if this process recovered from a disk failure at startup, otherwise 0.
     package let diskFailureRecoveries: Counter
     private let edge: EdgeNode?
+    private let backups: SpawnedTask?
     private let admin: HTTPServer
     private let peers: PeerConnections
     private let loop: any EventLoop
@@ -100,6 +101,7 @@ package final class Node: Sendable {
         (self.loop, self.logger) = (startup.loop, startup.logger)
         (self.peers, self.cluster, self.access) = (peers, cluster, access)
         (self.meta, self.store, self.edge) = (meta, store, edge)
+        self.backups = startup.scheduleBackups(meta, cluster)
         self.diskFailureRecoveries = recoveries
     }
 
@@ -115,6 +117,7 @@ package final class Node: Sendable {
     /// Shuts down gracefully: fails `/readyz`, hands over leaderships, serves until load balancers
     /// have noticed, finishes requests, and closes the stores.
     package func stop(by deadline: Instant) async {
+        self.backups?.cancel()
         let noticed = self.edge?.beginDrain()
         await self.meta?.drain()
         if let noticed, noticed > self.loop.now {

@@ -1,3 +1,4 @@
+import Backup
 import ChunkProtocol
 import EdgeNode
 import MetaNode
@@ -28,6 +29,7 @@ package struct NodeOptions: Sendable {
     package var placement = PlacementSettings()
     package var disk = DiskSpaceSettings()
     package var janitor = JanitorSettings()
+    package var backups = BackupSchedule()
     /// The size at which the chunk store starts a new segment.
     package var segmentBytes = SegmentFormat.segmentBytes
     /// The disk space that chunks leave free for the Raft log and for deletes. It must be at least
@@ -44,6 +46,12 @@ package struct NodeOptions: Sendable {
     /// - Throws: `SettingsError` if a value is malformed, out of range or conflicts with another.
     package mutating func read(_ sources: SettingSources) throws(SettingsError) {
         for setting in NodeSetting.all { try setting.read(sources, &self) }
+        if let destination = self.backups.destination {
+            do throws(BackupError) {
+                self.backups.location = try RepositoryLocation(
+                    destination, variables: sources.variables)
+            } catch { throw .conflict("--backup-to: \(error)") }
+        }
 
         let minReserve = self.disk.minReserveBytes
         guard self.reserveBytes >= minReserve else {

@@ -1,3 +1,4 @@
+import Backup
 import EdgeNode
 import HTTPTransport
 import MetaNode
@@ -16,7 +17,7 @@ package struct NodeSettingGroup: Sendable {
     let settings: [NodeSetting]
 
     package static let all: [Self] = [
-        .general, .addresses, .edge, .diskCache, .proxy, .storage, .garbageCollection,
+        .general, .addresses, .edge, .diskCache, .proxy, .storage, .garbageCollection, .backups,
     ]
 
     /// Ranges of durations, in seconds. The lower bounds are only sensible for test clusters.
@@ -151,6 +152,21 @@ package struct NodeSettingGroup: Sendable {
             .duration(
                 "scrub-interval", Self.upToAYear, \.janitor.scrubPeriod,
                 "How often a store reads and verifies all its chunks."),
+        ])
+
+    private static let backups = Self(
+        topic: "node-backup", title: "Scheduled backups",
+        settings: [
+            .directory(
+                "backup-to", \.backups.destination,
+                "Where this meta node keeps backups of the cluster. It may also be "
+                    + "s3://BUCKET/PREFIX; see holdfast help backup."),
+            .duration(
+                "backup-interval", Self.upToAYear, \.backups.interval,
+                "The age of the newest backup there at which the next is created."),
+            .count(
+                "backup-keep", 1...100_000, \.backups.keep,
+                "How many backups are kept there. Older ones are deleted after each backup."),
         ])
 
     private static let garbageCollection = Self(

@@ -1,3 +1,4 @@
+import Backup
 import Catalog
 import ChunkStore
 import ClusterClient
@@ -90,6 +91,21 @@ extension NodeStartup {
         return Janitor(
             store, cluster, settings, in: self.environment, loop: self.loop,
             registry: self.registry, logger: self.logger.component("janitor"))
+    }
+
+    /// Starts the scheduled backups, if there are any.
+    func scheduleBackups(_ meta: MetaNode?, _ cluster: ClusterClient) -> SpawnedTask? {
+        guard self.options.backups.location != nil else { return nil }
+        guard let meta else {
+            self.logger.warning("--backup-to is ignored on a node without the meta role")
+            return nil
+        }
+        return self.loop.spawn {
+            await self.options.backups.run(
+                cluster: cluster, id: self.configuration.cluster,
+                masterKeys: { meta.masterKeys.ring }, environment: self.environment,
+                logger: self.logger.component("backup"))
+        }
     }
 
     func startEdge(

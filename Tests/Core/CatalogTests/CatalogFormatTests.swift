@@ -70,7 +70,8 @@ import Wire
                 ].map { RewrappedSecret(place: $0, old: [1, 2], new: [3]) }),
             .retireMasterKey(
                 RetireMasterKey(key: MasterKeyTests.masterKey(6), tableVersion: 9)),
-        ] + DeletionFormatTests.operations + RepairTests.operations + RestoreTests.operations
+        ] + BackupTests.operations + DeletionFormatTests.operations + RepairTests.operations
+            + RestoreTests.operations
             + SlotMoveFormatTests.operations + VersionSamples.operations + DriveSamples.operations
     }
 

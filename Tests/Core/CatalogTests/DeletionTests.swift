@@ -50,6 +50,23 @@ import Testing
         return group
     }
 
+    @Test(arguments: [true, false])
+    func `a backup suspends deletion until its lease ends`(isReleased: Bool) throws {
+        let group = try Self.group(.marked)
+        let marked = try self.lifecycle(group)
+        group.pass(Self.grace)
+        try group.apply(operation: AnyCommand(SetBackupLease(.acquire, holder: 1)))
+        #expect(try group.apply(operation: Self.authorise(1)) == .chunks([.tooEarly]))
+        #expect(try self.lifecycle(group) == marked)
+
+        if isReleased {
+            try group.apply(operation: AnyCommand(SetBackupLease(.release, holder: 1)))
+        } else {
+            group.pass(BackupLease.lifetime)
+        }
+        #expect(try group.apply(operation: Self.authorise(1)) == .chunks([.done]))
+    }
+
     private func lifecycle(_ group: CatalogGroup) throws -> ChunkLifecycle? {
         try group.view.chunk(chunk(1).name, in: photos.slot)?.lifecycle
     }

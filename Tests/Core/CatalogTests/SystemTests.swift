@@ -89,7 +89,7 @@ import Wire
         var known = TableVersions(
             layout: bootstrap.layout.version, groupTable: bootstrap.groupTable.version, nodes: 1)
         #expect(try group.view.answer(.tables(known: known)) == .tables(ClusterTables()))
-        #expect(CatalogAnswer.tables(ClusterTables()).encoded.count == 5)
+        #expect(CatalogAnswer.tables(ClusterTables()).encoded.count == 6)
 
         // Registering an identical record isn't a change.
         try group.apply(operation: .registerNode(bootstrap.nodes[0]))

@@ -52,6 +52,16 @@ struct RowChange: Equatable, Sendable {
     }
 }
 
+extension [Page] {
+    /// Returns the pages that may have rows in `range`.
+    func covering(_ range: KeyRange) -> ArraySlice<Page> {
+        let first = self.lastIndex { !range.start.lexicographicallyPrecedes($0.firstKey) } ?? 0
+        return self[first...].prefix { page in
+            range.end.map { page.firstKey.lexicographicallyPrecedes($0) } ?? true
+        }
+    }
+}
+
 extension BlobIndex {
     /// Reads the pages of one family of a group, in key order.
     func pages(of group: BackupRecord.Group, in family: Family) async throws(BackupError) -> [Page]

@@ -48,7 +48,20 @@ package struct Repository: Sendable {
         return only
     }
 
-    /// Opens a cluster's repository, and creates it if there is none. The caller holds the lease.
+    /// Opens a given cluster's repository.
+    static func open(
+        _ storage: any RepositoryStorage, of cluster: ClusterID, masterKeys: MasterKeyRing,
+        environment: any Environment
+    ) async throws(BackupError) -> Repository {
+        let root = "\(cluster)/"
+        guard let key = try await Self.key(in: storage, at: root, masterKeys) else {
+            throw .noRepository(location: "\(storage.location)/\(cluster)")
+        }
+        return Repository(storage: storage, environment: environment, key: key, root: root)
+    }
+
+    /// Opens or creates a cluster's repository, and lets all the master keys open it. The caller
+    /// holds the lease.
     static func openOrCreate(
         _ storage: any RepositoryStorage, of cluster: ClusterID, masterKeys: MasterKeyRing,
         environment: any Environment
@@ -95,8 +108,7 @@ package struct Repository: Sendable {
 
     /// Returns the names of the complete backups, oldest first.
     package func backupNames() async throws(BackupError) -> [String] {
-        // Anything else is the temporary file of an interrupted write.
-        try await self.list(RepositoryFormat.backups).filter { $0.hasSuffix("Z") }
+        try await self.list(RepositoryFormat.backups).filter(BackupRecord.isName)
     }
 
     /// Reads a backup's file, by default the newest.
@@ -111,6 +123,12 @@ package struct Repository: Sendable {
     package func reader(of name: String? = nil) async throws(BackupError) -> BackupReader {
         let backup = try await self.backup(named: name)
         return BackupReader(backup: backup, blobs: try await BlobIndex(of: self))
+    }
+
+    /// Writes a backup's file. Everything that it refers to must be durable.
+    func add(_ backup: BackupRecord) async throws(BackupError) {
+        let path = "\(RepositoryFormat.backups)/\(backup.name)"
+        try await self.write(path, self.seal(backup, for: path))
     }
 
     // MARK: Files

@@ -40,8 +40,6 @@ enum RepositoryFormat {
 
 /// Identifies a blob: a chunk by its name, and metadata by a keyed hash of its content.
 struct BlobID: Hashable, Sendable, CustomStringConvertible {
-    static let encodedBytes = 17
-
     private let high: UInt64
     private let low: UInt64
     let isChunk: Bool
@@ -79,8 +77,6 @@ extension BlobID: WireMessage {
 
 /// A blob's line in the header of its pack. Blobs follow the header in the same order.
 struct PackEntry: Sendable {
-    static let encodedBytes = BlobID.encodedBytes + 4
-
     let id: BlobID
     let sealedBytes: UInt32
 }

@@ -116,8 +116,10 @@ extension SweepPage {
             before: now + criteria.grace / -2, limit: criteria.manifestLimit)
         self.markable = try view.oldest(
             in: .unreferenced, through: now + criteria.grace / -2, limit: criteria.limit)
-        self.deletable = try view.oldest(
-            in: .markedForDeletion, through: now + criteria.grace * -1, limit: criteria.limit)
+        if try !view.isDeletionSuspended(at: now) {
+            self.deletable = try view.oldest(
+                in: .markedForDeletion, through: now + criteria.grace * -1, limit: criteria.limit)
+        }
         self.forgettable = try view.oldest(
             in: .deleted, through: now + CatalogLimits.tombstoneLifetime * -1,
             limit: criteria.limit)

@@ -59,6 +59,8 @@ extension MetaNode {
             case MetaCallKind.syncNotes:
                 return await SyncNoteCalls.answer(
                     try SyncNotesCall(decoding: request.head), on: self)
+            case MetaCallKind.view:
+                return try await self.snapshotSender.views.answer(request, on: self)
             case MetaCallKind.snapshotManifest:
                 return self.snapshotSender.registry.answer(
                     try SnapshotManifestRequest(decoding: request.head), from: peer)

@@ -13,6 +13,7 @@ import Wire
 /// lease expires.
 final class SnapshotSender: Sendable {
     let registry: SnapshotRegistry
+    let views = PinnedViews()
     private let directories: SnapshotDirectories
     private let settings: MetaLogSettings
     private let environment: any Environment

@@ -4,6 +4,8 @@ internal import Wire
 
 /// Group 0's record of the last complete backup.
 package struct BackupStatus: Equatable, Sendable {
+    static let key = [CatalogKeys.Kind.backupStatus.rawValue]
+
     /// When the backup began. It has every write that was acknowledged before.
     package let time: Timestamp
     /// The interval of the schedule that created it, or `nil` if an operator did.
@@ -18,10 +20,32 @@ package struct BackupStatus: Equatable, Sendable {
     }
 }
 
-extension CatalogView {
-    /// Returns the record of the last backup, or `nil` if there has been none.
-    package func backupStatus() throws(StoreError) -> BackupStatus? {
-        try self.row(CatalogFamilies.rows, [CatalogKeys.Kind.backupStatus.rawValue])
+/// Records a complete backup, unless a later one is recorded.
+package struct RecordBackup: Command {
+    package static let rules = CommandRules(
+        tag: 167, scope: .systemGroup, proposer: .metaNode, isIdempotent: true)
+
+    package let status: BackupStatus
+
+    package init(_ status: BackupStatus) { self.status = status }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case backupRecorded = 168
+    }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        if self.status.time >= (try entry.view.backupStatus() ?? self.status).time {
+            entry.put(CatalogFamilies.rows, BackupStatus.key, self.status.row)
+        }
+        return .backupRecorded
+    }
+}
+
+extension RecordBackup: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.write(self.status) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try BackupStatus(from: &reader))
     }
 }
 

@@ -2,7 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Instructs nodes to delete marked chunks whose grace period has elapsed.
+/// Instructs nodes to delete marked chunks whose grace period has elapsed, unless a
+/// `BackupLease` is valid.
 package struct AuthoriseDeletions: Command {
     package static let rules = CommandRules(
         tag: 129, scope: .dataGroups, proposer: .leader, isIdempotent: true)
@@ -21,7 +22,8 @@ package struct AuthoriseDeletions: Command {
     package typealias Outcome = ChunkOutcome
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        .chunks(
+        let isSuspended = try entry.view.isDeletionSuspended(at: entry.now)
+        return .chunks(
             try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {
                     return .absent
@@ -30,7 +32,9 @@ package struct AuthoriseDeletions: Command {
                 case .referenced, .unreferenced: return .notMarked
                 case .authorised, .deleted: return .done
                 case .markedForDeletion(let since):
-                    guard entry.now - since.time >= self.grace else { return .tooEarly }
+                    guard !isSuspended, entry.now - since.time >= self.grace else {
+                        return .tooEarly
+                    }
                     var row = before
                     row.lifecycle = .authorised(
                         Set(self.chunks[position].homes + before.nodes).sorted())

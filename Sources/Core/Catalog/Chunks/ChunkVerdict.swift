@@ -14,7 +14,7 @@ package enum ChunkVerdict: UInt8, Sendable {
     case absent = 5
     /// The chunk isn't marked for deletion or, for `ForgetChunks`, isn't deleted yet.
     case notMarked = 7
-    /// The grace period or the tombstone's lifetime hasn't elapsed yet.
+    /// The grace period or the tombstone's lifetime hasn't elapsed yet, or a backup is running.
     case tooEarly = 8
     /// The chunk's row would exceed one of the `CatalogLimits`.
     case limitReached = 9

@@ -25,11 +25,11 @@ package struct AccessKey: Equatable, Sendable {
 extension AccessKey {
     package var withoutSecret: AccessKey { self.with(wrappedSecret: []) }
 
-    /// Returns whether a password change has revoked the key. Backup keys are exempt.
+    /// Returns whether a password change has revoked the key.
     ///
     /// - Parameter user: The key's owner, or `nil` if the owner isn't a user.
     package func isRevoked(by user: User?) -> Bool {
-        !self.id.isForBackup && self.epoch != user?.keyEpoch ?? 0
+        self.epoch != user?.keyEpoch ?? 0
     }
 
     func with(wrappedSecret: [UInt8]) -> AccessKey {

@@ -21,6 +21,7 @@ package enum CatalogKeys {
         case node = 0x10
         case linkKey = 0x11
         case backupStatus = 0x15
+        case backupLease = 0x16
         case restore = 0x18
         case session = 0x20
         case sessionAge = 0x21

@@ -120,6 +120,10 @@ package enum CommandTable {
         CountDownload.self,
         ChangeDriveLink.self,
 
+        // Backups.
+        SetBackupLease.self,
+        RecordBackup.self,
+
         // Access keys.
         CreateAccessKey.self,
         DeleteAccessKey.self,

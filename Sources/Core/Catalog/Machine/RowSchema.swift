@@ -46,6 +46,7 @@ package enum RowSchema {
         case .node: NodeRecord.self
         case .linkKey: LinkKey.self
         case .backupStatus: BackupStatus.self
+        case .backupLease: BackupLease.self
         case .session: Session.self
         case .result: StoredResult.self
         case .slot: SlotOwnership.self

@@ -34,29 +34,11 @@ package struct AccessKeyID: Hashable, Comparable, Sendable, CustomStringConverti
     package static func < (a: Self, b: Self) -> Bool { a.text < b.text }
     package var description: String { self.text }
 
-    private static let backupPrefix = "HFBACKUP-"
-
-    /// Returns the ID of a temporary key that an operator creates for a backup.
-    ///
-    /// - Parameter random: Bytes that make the ID unique.
-    package static func forBackup(random: [UInt8]) -> Self {
-        guard let id = Self(Self.backupPrefix + Hex.encode(random)) else {
-            brokenInvariant("a prefix and hex digits are a valid access key ID")
-        }
-        return id
-    }
-
-    /// Whether this is a backup key. Only operators can create one, and it also has access to the
-    /// drives of disabled users.
-    package var isForBackup: Bool { self.text.hasPrefix(Self.backupPrefix) }
-
     /// The prefix of keys that operators create. Users' keys have hexadecimal digits after `HF`.
     package static let operatorPrefix = "HFOP"
 
     /// Whether an operator created the key. Such a key may create buckets.
-    package var isFromOperator: Bool {
-        self.isForBackup || self.text.hasPrefix(Self.operatorPrefix)
-    }
+    package var isFromOperator: Bool { self.text.hasPrefix(Self.operatorPrefix) }
 }
 
 /// An ETag without its quotes (RFC 9110 §8.8.3). For S3 it is the MD5 in hexadecimal, followed for

@@ -1,68 +1,137 @@
+import Backup
 import FileClient
 import IORuntime
+import Node
+import Primitives
 import Settings
 
-/// `holdfast backup`: backs up users and their drives to a directory, and restores them.
-enum BackupCommand {
+/// `holdfast backup`: creates, lists, verifies and prunes the backups of a cluster.
+struct BackupCommand {
     static let subcommand = Subcommand(
-        name: "backup", summary: "back up and restore users and their drives",
+        name: "backup", summary: "back up and restore the cluster; export plain files",
         help: """
-            Usage: holdfast backup save --dir DIR --to TARGET
-                   holdfast backup restore --dir DIR --from TARGET [--merge]
+            Usage: holdfast backup create --to PLACE
+                   holdfast backup list --from PLACE
+                   holdfast backup verify --from PLACE [NAME]
+                   holdfast backup prune --from PLACE --keep N
 
-            Back up all users, teams and the files in their drives to the directory TARGET,
-            or restore them into a new cluster. DIR is the cluster directory created by
-            holdfast init. All data is verified. To resume after a failure, run it again.
+            Keep complete, incremental and encrypted backups in PLACE: a directory, or
+            s3://BUCKET/PREFIX with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and
+            AWS_ENDPOINT_URL. Only the cluster's master.keys opens them: keep a copy.
+            For a schedule, see holdfast help node-backup.
 
-              save     copy what has changed, then delete what the cluster no longer has
-              restore  also prints an invitation link for each user to set a new password
+              create   back up the running cluster; if it fails, run it again
+              list     list the backups, oldest first
+              verify   read and decrypt all of a backup, by default the newest
+              prune    delete all but the newest N backups of the running cluster
 
-            Not included: passwords, sessions, keys, old versions, trash, shares, links, and
-            buckets that aren't drives (use rclone for those).
-
-              --merge       also restore into drives that already have files; their owners
-                            keep their passwords and their other files
-              --edges LIST  connect to these edges instead of the nodes in DIR
-              --ca FILE     CA certificates for HTTPS, in PEM (default: the CA in DIR)
-              --jobs N      number of parallel transfers (default: chosen for the line)
-              --quiet       print only errors and invitation links
+              --dir DIR           the cluster's or the server's directory
+              --master-keys FILE  the master keys (default: those in DIR)
 
             """,
         verbs: Self.verbs,
         parser: OptionParser(
-            flags: ["merge", "quiet"], values: ["dir", "to", "from", "edges", "ca", "jobs"],
-            operands: 1...1, operandName: Self.verbs.joined(separator: "|")),
+            flags: [], values: BackupOptions.values + ["to", "keep"],
+            operands: 1...2, operandName: Self.verbs.joined(separator: "|")),
         run: { options, environment async throws(CommandError) in
+            let command = BackupCommand(options: options, environment: environment)
             switch options.operands[0] {
-            case "save":
-                let target = try Self.directory("to", notWith: ["from", "merge"], options)
-                return try await BackupSession.run(options, environment) {
-                    (work) async throws(CommandError) in
-                    try await BackupSave(work, to: target).run()
-                }
-            case "restore":
-                let source = try Self.directory("from", notWith: ["to"], options)
-                let merges = options.flag("merge")
-                return try await BackupSession.run(options, environment) {
-                    (work) async throws(CommandError) in
-                    try await BackupRestore(work, from: source, merges: merges).run()
-                }
-            case let other:
-                throw .unknownCommand(other, of: "backup", Self.verbs)
+            case "create": try await command.create()
+            case "list": try await command.list()
+            case "verify": try await command.verify()
+            case "prune": try await command.prune()
+            case let other: throw .unknownCommand(other, of: "backup", Self.verbs)
             }
+            return ExitStatus.success
         })
 
-    private static let verbs = ["save", "restore"]
+    private static let verbs = ["create", "list", "verify", "prune"]
 
-    private static func directory(
-        _ option: String, notWith others: [String], _ options: ParsedOptions
-    ) throws(CommandError) -> String {
-        for other in others where options.isGiven(other) {
-            throw .usage("option '--\(other)' cannot be used with \(options.operands[0])")
+    let options: ParsedOptions
+    let environment: RealEnvironment
+
+    private func create() async throws(CommandError) {
+        try self.refuse(["from", "keep"])
+        try await self.withRun("to") { run async throws(BackupError) in
+            let created = try await run.create()
+            OutputLine.write(
+                "created backup \(created.backup.name): "
+                    + "\(TransferText.size(created.backup.sizeBytes)), "
+                    + "\(TransferText.size(created.writtenBytes)) written")
         }
-        guard let directory = options.value(option), !directory.isEmpty else {
-            throw .usage("missing option '--\(option)'")
+    }
+
+    private func list() async throws(CommandError) {
+        try self.refuse(["to", "keep"])
+        let repository = try await BackupOptions.repository(self.options, self.environment)
+        try await BackupOptions.mappingErrors { () async throws(BackupError) in
+            for name in try await repository.backupNames() {
+                do throws(BackupError) {
+                    let backup = try await repository.backup(named: name)
+                    OutputLine.write("\(name)  \(TransferText.size(backup.sizeBytes))")
+                } catch {
+                    guard case .damaged = error else { throw error }
+                    OutputLine.write("\(name)  damaged")
+                }
+            }
         }
-        return directory
+    }
+
+    private func verify() async throws(CommandError) {
+        try self.refuse(["to", "keep"], operands: 2)
+        let repository = try await BackupOptions.repository(self.options, self.environment)
+        let reader = try await BackupOptions.mappingErrors { () async throws(BackupError) in
+            try await repository.reader(of: self.options.operands.dropFirst().first)
+        }
+        let result = try await BackupOptions.mappingErrors { () async throws(BackupError) in
+            try await BackupVerification(of: reader, report: { ErrorLine.note($0) })
+        }
+        for problem in result.problems { OutputLine.write(problem) }
+        guard result.problemCount == 0 else {
+            throw .failed(
+                "backup \(reader.backup.name) has \(result.problemCount) problem(s); move any "
+                    + "corrupt packs out of the repository, and create a new backup")
+        }
+        OutputLine.write(
+            "backup \(reader.backup.name) is intact: \(result.rowCount) rows, "
+                + "\(result.chunkCount) chunks")
+    }
+
+    private func prune() async throws(CommandError) {
+        try self.refuse(["to"])
+        guard let count = self.options.value("keep").flatMap({ Int($0) }), count > 0 else {
+            throw .usage("prune requires --keep with a number of backups, at least 1")
+        }
+        try await self.withRun("from") { run async throws(BackupError) in
+            let summary = try await run.prune(keeping: count)
+            for name in summary.deletedBackups { OutputLine.write("deleted backup \(name)") }
+            OutputLine.write("freed \(TransferText.size(summary.freedBytes))")
+        }
+    }
+
+    /// Connects to the cluster as its operator, with the storage that `option` names.
+    private func withRun(
+        _ option: String, _ body: (BackupRun) async throws(BackupError) -> Void
+    ) async throws(CommandError) {
+        let storage = try await BackupOptions.storage(option, self.options, self.environment)
+        let directory = try self.options.clusterDirectory()
+        let keys = try await BackupOptions.masterKeys(self.options, self.environment)
+        try await ClusterOperator.run(clusterDirectory: directory, in: self.environment) {
+            admin, identity async throws(OperatorError) in
+            var run = BackupRun(
+                cluster: admin.cluster, id: identity.configuration.cluster, storage: storage,
+                masterKeys: keys, environment: self.environment)
+            run.report = { ErrorLine.note($0) }
+            do throws(BackupError) { try await body(run) } catch { throw .refused("\(error)") }
+        }
+    }
+
+    private func refuse(_ others: [String], operands: Int = 1) throws(CommandError) {
+        for other in others where self.options.isGiven(other) {
+            throw .usage("option '--\(other)' cannot be used with \(self.options.operands[0])")
+        }
+        if let extra = self.options.operands.dropFirst(operands).first {
+            throw .usage("unexpected argument '\(extra)'")
+        }
     }
 }

@@ -1,0 +1,154 @@
+import Catalog
+import ChunkProtocol
+import Cryptography
+import IORuntime
+import MetaNode
+import ObjectAccess
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Proves that a backup can be restored, without a cluster. It reads and authenticates every row,
+/// and decrypts every frame of every chunk that a manifest references.
+package struct BackupVerification: Sendable {
+    /// The most problems that are described.
+    private static let maxProblems = 100
+    private static let concurrentChunks = 4
+
+    package private(set) var rowCount = 0
+    package private(set) var chunkCount = 0
+    package private(set) var problemCount = 0
+    /// The first problems, one line each.
+    package private(set) var problems: [String] = []
+
+    private let reader: BackupReader
+    private var progress: Progress
+    /// The key and version of each bucket in the group that is being read.
+    private var buckets: [BucketName: (key: SymmetricKey, version: VersionID)] = [:]
+    /// The group's chunks that were read.
+    private var chunks: Set<ChunkName> = []
+
+    /// Verifies a backup. Damage is counted in `problemCount`.
+    ///
+    /// - Parameter report: Receives a line of progress every few seconds.
+    /// - Throws: `BackupError.storage` if the storage fails.
+    package init(
+        of reader: BackupReader, report: @escaping @Sendable (String) -> Void = { _ in }
+    ) async throws(BackupError) {
+        self.reader = reader
+        self.progress = Progress(reader.blobs.repository.environment, to: report)
+        for path in reader.blobs.damagedPacks { try self.note(.damaged("\(path) is corrupt")) }
+        for group in reader.backup.groups {
+            (self.buckets, self.chunks) = ([:], [])
+            // Buckets are in an earlier family than their manifests.
+            for family in CatalogFamilies.all {
+                do throws(BackupError) { try await self.verify(family, of: group) } catch {
+                    try self.note(error)
+                }
+            }
+        }
+    }
+
+    private mutating func note(_ error: BackupError) throws(BackupError) {
+        guard error.isDamage else { throw error }
+        self.problemCount += 1
+        guard self.problems.count < Self.maxProblems else { return }
+        if case .damaged(let what) = error { return self.problems.append(what) }
+        self.problems.append("\(error)")
+    }
+
+    private mutating func verify(
+        _ family: Family, of group: BackupRecord.Group
+    ) async throws(BackupError) {
+        let blobs = self.reader.blobs
+        for page in try await blobs.pages(of: group, in: family) {
+            do throws(BackupError) {
+                let rows = try await blobs.rows(of: page)
+                let whole = Listed(RowChange.between([], and: rows)).encoded
+                guard BlobID(hashing: whole, key: blobs.repository.key) == page.digest else {
+                    throw .damaged("the layers of \(page.digest) don't add up to its rows")
+                }
+                self.rowCount += rows.count
+                if family == CatalogFamilies.rows { try self.openBuckets(in: rows) }
+                if family == CatalogFamilies.manifests { try await self.verify(rows, of: group) }
+            } catch { try self.note(error) }
+            self.progress.report("verified \(self.rowCount) rows and \(self.chunkCount) chunks")
+        }
+    }
+
+    private mutating func openBuckets(in rows: [KeyValue]) throws(BackupError) {
+        for row in rows where BackupRows.buckets.contains(row.key) {
+            do {
+                let bucket = try Bucket(decoding: row.value)
+                let bytes = try self.reader.backup.masterKeys.unwrap(
+                    bucket.wrappedKey, context: MetaSecrets.Context.bucket(bucket.name))
+                guard let key = SymmetricKey(bytes: bytes) else { throw UnwrapError.damaged }
+                self.buckets[bucket.name] = (key, bucket.version)
+            } catch { try self.note(.damaged("row \(Hex.encode(row.key)): \(error)")) }
+        }
+    }
+
+    private struct Reference: Sendable {
+        let chunk: ChunkReference
+        let bucket: BucketName
+        /// `nil` if the bucket was deleted, and the manifest is waiting for the sweep.
+        let key: SymmetricKey?
+    }
+
+    private mutating func verify(
+        _ manifests: [KeyValue], of group: BackupRecord.Group
+    ) async throws(BackupError) {
+        var references: [Reference] = []
+        for row in manifests {
+            do throws(FormatError) {
+                let (name, id) = try BackupRows.manifest(ofKey: row.key)
+                guard group.slots.contains(where: { $0.contains(name.slot) }) else { continue }
+                let key = self.buckets[name].flatMap {
+                    id.rawValue > $0.version.rawValue ? $0.key : nil
+                }
+                for chunk in try ManifestRow(decoding: row.value).chunks
+                where self.chunks.insert(chunk.name).inserted {
+                    references.append(Reference(chunk: chunk, bucket: name, key: key))
+                }
+            } catch { throw .damaged("manifest \(Hex.encode(row.key)): \(error)") }
+        }
+        let reader = self.reader
+        for batch in references.batches(of: Self.concurrentChunks) {
+            let results = await batch.concurrentResults { reference throws(BackupError) in
+                try await Self.verify(reference, in: reader)
+            }
+            for case .failure(let error) in results { try self.note(error) }
+            self.chunkCount += batch.count
+            self.progress.report("verified \(self.rowCount) rows and \(self.chunkCount) chunks")
+        }
+    }
+
+    private static func verify(
+        _ reference: Reference, in reader: BackupReader
+    ) async throws(BackupError) {
+        let name = reference.chunk.name
+        let chunk = try await reader.chunk(name)
+        guard let key = reference.key else { return }
+        let isAuthentic = await reader.blobs.repository.environment.blocking(.compute) {
+            guard let layout = SealedLayout(plainBytes: Int(reference.chunk.plainLength)),
+                layout.frameCount == chunk.frames.count
+            else { return false }
+            let codec = FrameCodec(chunk: name, bucketKey: key)
+            return chunk.frames.indices.allSatisfy { number in
+                let sealed = chunk.bytes[chunk.frames.sealedRange(ofFrames: number..<number + 1)]
+                return withUnsafeTemporaryAllocation(
+                    byteCount: layout.plainRange(ofFrame: number).count, alignment: 16
+                ) { plain in
+                    sealed.withUnsafeBytes {
+                        codec.open(
+                            $0, number: number, isLast: number == layout.frameCount - 1, into: plain
+                        )
+                    }
+                }
+            }
+        }
+        guard isAuthentic else {
+            throw .damaged("chunk \(name) of \(reference.bucket) was corrupt when it was copied")
+        }
+    }
+}

@@ -1,0 +1,72 @@
+import Cryptography
+import FileClient
+import IORuntime
+import Primitives
+import Signing
+
+/// Where backups are kept: a directory, or `s3://BUCKET/PREFIX`.
+package struct RepositoryLocation: Sendable {
+    private let text: String
+    private let bucket: S3Storage.Bucket?
+    /// The file with the CA certificates of the S3 endpoint, or `nil` for the system's.
+    private let authoritiesPath: String?
+
+    /// - Parameter variables: The environment variables. For S3, those of the AWS command line give
+    ///   the credentials and the endpoint.
+    /// - Throws: `BackupError.storage` if the URL or a variable is invalid or missing.
+    package init(_ text: String, variables: [String: String]) throws(BackupError) {
+        func variable(_ name: String) -> String? {
+            variables[name].flatMap { $0.isEmpty ? nil : $0 }
+        }
+        self.text = text
+        self.authoritiesPath = variable("AWS_CA_BUNDLE")
+        let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
+        guard parts.count > 2, parts[0].hasSuffix(":"), parts[1].isEmpty else {
+            guard !text.isEmpty else { throw .storage("the directory for backups is not named") }
+            self.bucket = nil
+            return
+        }
+        guard parts[0] == "s3:", !parts[2].isEmpty else {
+            throw .storage("invalid location '\(text)': expected a directory or s3://BUCKET/PREFIX")
+        }
+        guard let key = variable("AWS_ACCESS_KEY_ID"),
+            let secret = variable("AWS_SECRET_ACCESS_KEY")
+        else { throw .storage("\(text) needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY") }
+        let region = variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? "us-east-1"
+        let url = variable("AWS_ENDPOINT_URL") ?? "https://s3.\(region).amazonaws.com"
+        guard let endpoint = EdgeAddress(url) else {
+            throw .storage("AWS_ENDPOINT_URL: invalid value '\(url)': expected https://HOST[:PORT]")
+        }
+        self.bucket = S3Storage.Bucket(
+            endpoint: endpoint, name: String(parts[2]),
+            prefix: parts[3...].filter { !$0.isEmpty }.map { $0 + "/" }.joined(),
+            signer: SigV4Signer(
+                accessKey: key, secret: secret, region: region, primitives: OpenSSLPrimitives()),
+            sessionToken: variable("AWS_SESSION_TOKEN"))
+    }
+
+    /// Returns the storage, which only tasks of the environment's first loop may use.
+    ///
+    /// - Throws: `BackupError.storage` if the CA certificates can't be read.
+    package func storage(
+        _ environment: any Environment
+    ) async throws(BackupError) -> any RepositoryStorage {
+        guard let bucket = self.bucket else {
+            return DirectoryStorage(self.text, environment: environment)
+        }
+        var security: TLSChannelSecurity?
+        if bucket.endpoint.isSecure {
+            let (path, files) = (self.authoritiesPath, environment.files)
+            do {
+                security = try await environment.blocking(.disk) {
+                    () throws -> TLSChannelSecurity in
+                    let text = try path.map {
+                        String(decoding: try files.contents(of: $0), as: UTF8.self)
+                    }
+                    return try .https(trust: text.map { .authorities($0) } ?? .system)
+                }
+            } catch { throw .storage("AWS_CA_BUNDLE: \(error)") }
+        }
+        return S3Storage(bucket, location: self.text, security: security, environment: environment)
+    }
+}

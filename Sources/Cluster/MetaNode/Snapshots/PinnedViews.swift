@@ -1,0 +1,126 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import OrderedStorage
+import PeerTransport
+import Primitives
+import Synchronization
+import Wire
+
+/// Serves the `GroupView`s from which backups read rows. A node pins at most one view per group.
+final class PinnedViews: Sendable {
+    private struct Pinned: Sendable {
+        let id: UInt64
+        let snapshot: any OrderedSnapshot
+    }
+
+    private static let readBytes = 1 << 20
+    /// How often a view's lease is checked.
+    private static let checkPeriod = Duration.seconds(2)
+
+    private let views = Mutex<[GroupID: Pinned]>([:])
+
+    func answer(_ request: PeerRequest, on meta: MetaNode) async throws(FormatError) -> PeerReply {
+        let call = try ViewCall(decoding: request.head)
+        do throws(StoreError) {
+            let response: ViewResponse
+            switch call.action {
+            case .open(let holder):
+                response = try await self.open(call.group, for: holder, on: meta)
+            case .read(let id, let family, let start):
+                if let view = self.view(id, of: call.group), !meta.isFenced(call.group) {
+                    response = try await meta.environment.blocking(.scan) {
+                        () throws(StoreError) in try Self.rows(of: view, family, from: start)
+                    }
+                } else {
+                    response = .refused(.noSuchGroup)
+                }
+            case .close(let id):
+                self.close(id, of: call.group)
+                response = .rows([])
+            }
+            return .response(PeerResponse(fitting: response.encoded))
+        } catch {
+            return .refused(
+                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
+        }
+    }
+
+    /// Releases all views, so that the stores can be closed.
+    func closeAll() { self.views.withLock { $0 = [:] } }
+
+    private func open(
+        _ group: GroupID, for holder: UInt64, on meta: MetaNode
+    ) async throws(StoreError) -> ViewResponse {
+        guard let state = meta.states[group] else { return .refused(.noSuchGroup) }
+        if case .failure(let refusal) = await meta.readIndex(of: group) { return .refused(refusal) }
+        let id = meta.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let (pinned, view) = try await meta.environment.blocking(.scan) {
+            () throws(StoreError) -> (Pinned, GroupView) in
+            let pinned = Pinned(id: id, snapshot: state.store.snapshot())
+            let rows = CatalogView(pinned.snapshot)
+            let view = GroupView(
+                group: group, node: meta.node, id: id, applied: try rows.applied() ?? .start,
+                slots: try Self.ownedSlots(in: rows), masterKeys: try rows.masterKeys())
+            return (pinned, view)
+        }
+        // An attempt that its caller has abandoned must not replace the view of the next.
+        guard !Task.isCancelled, meta.states[group]?.generation == state.generation else {
+            return .refused(.timedOut)
+        }
+        self.views.withLock { $0[group] = pinned }
+        meta.loop.spawn {
+            while self.view(id, of: group) != nil, await Self.holds(holder, state, on: meta) {
+                do { try await meta.loop.sleep(for: Self.checkPeriod) } catch { break }
+            }
+            self.close(id, of: group)
+        }
+        return .opened(view)
+    }
+
+    private func view(_ id: UInt64, of group: GroupID) -> Pinned? {
+        self.views.withLock { $0[group]?.id == id ? $0[group] : nil }
+    }
+
+    private func close(_ id: UInt64, of group: GroupID) {
+        self.views.withLock { if $0[group]?.id == id { $0[group] = nil } }
+    }
+
+    /// Returns whether the state is still in use, and gives `holder` a valid lease.
+    private static func holds(_ holder: UInt64, _ state: GroupState, on meta: MetaNode) async
+        -> Bool
+    {
+        guard meta.states[state.group]?.generation == state.generation else { return false }
+        let now = meta.clock.time
+        return await meta.environment.blocking(.metadata) {
+            do throws(StoreError) {
+                guard let lease = try CatalogView(state.store).backupLease() else { return false }
+                return lease.holder == holder && now < lease.expires
+            } catch { return false }
+        }
+    }
+
+    private static func ownedSlots(in view: CatalogView) throws(StoreError) -> [SlotRange] {
+        var ranges: [SlotRange] = []
+        for case (let slot, .owned) in try view.ownerships(of: .all) {
+            if let last = ranges.last, last.last.rawValue == slot.rawValue - 1 {
+                ranges[ranges.count - 1] = SlotRange(first: last.first, last: slot)
+            } else {
+                ranges.append(SlotRange(first: slot, last: slot))
+            }
+        }
+        return ranges
+    }
+
+    private static func rows(
+        of view: Pinned, _ family: Family, from start: [UInt8]
+    ) throws(StoreError) -> ViewResponse {
+        let cursor = view.snapshot.scan(family, KeyRange(start: start, end: nil))
+        var (rows, sizeBytes): ([KeyValue], Int) = ([], 0)
+        while sizeBytes < Self.readBytes, let row = try cursor.next() {
+            rows.append(row)
+            sizeBytes += row.key.count + row.value.count
+        }
+        return .rows(rows)
+    }
+}

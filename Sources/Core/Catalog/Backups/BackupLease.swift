@@ -1,0 +1,107 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// A group's record of the process that is creating or pruning backups.
+///
+/// Until it expires, a data group authorises no deletions, so the chunks of the backup's rows stay
+/// readable. In group 0 it keeps other such processes out. The row outlives the lease, so that its
+/// holder can still renew it if nobody else has held it since.
+package struct BackupLease: Equatable, Sendable {
+    /// How long a lease lasts unless it is renewed, in log time.
+    package static let lifetime = Duration.seconds(60)
+    static let key = [CatalogKeys.Kind.backupLease.rawValue]
+
+    /// A random number that the process has chosen.
+    package let holder: UInt64
+    package let expires: Timestamp
+}
+
+/// Acquires, renews or releases a group's `BackupLease`.
+package struct SetBackupLease: Command {
+    package static let rules = CommandRules(
+        tag: 166, scope: .anyGroup, proposer: .metaNode, isIdempotent: true)
+
+    /// Raw values never change.
+    package enum Action: UInt8, Sendable {
+        /// Refused while another holder's lease is valid.
+        case acquire = 1
+        /// Refused if another holder has acquired the lease since.
+        case renew = 2
+        case release = 3
+    }
+
+    package let action: Action
+    package let holder: UInt64
+
+    package init(_ action: Action, holder: UInt64) {
+        self.action = action
+        self.holder = holder
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case backupLeaseSet = 166
+        case backupLeaseTaken = 167
+    }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let before = try entry.view.backupLease()
+        let isFree = before.map { $0.expires <= entry.now } ?? true
+        guard before?.holder == self.holder || (self.action == .acquire && isFree) else {
+            return .backupLeaseTaken
+        }
+        let expires = self.action == .release ? entry.now : entry.now + BackupLease.lifetime
+        entry.put(
+            CatalogFamilies.rows, BackupLease.key,
+            BackupLease(holder: self.holder, expires: expires).row)
+        return .backupLeaseSet
+    }
+}
+
+extension CatalogView {
+    /// Returns the last lease, which may have expired.
+    package func backupLease() throws(StoreError) -> BackupLease? {
+        try self.row(CatalogFamilies.rows, BackupLease.key)
+    }
+
+    /// Returns whether a backup forbids the deletion of chunks at this log time.
+    package func isDeletionSuspended(at time: Timestamp) throws(StoreError) -> Bool {
+        try self.backupLease().map { time < $0.expires } ?? false
+    }
+
+    /// Returns the record of the last backup, or `nil` if there has been none.
+    package func backupStatus() throws(StoreError) -> BackupStatus? {
+        try self.row(CatalogFamilies.rows, BackupStatus.key)
+    }
+}
+
+extension BackupLease: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.write(self.holder)
+        writer.write(self.expires)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        self.holder = try reader.read()
+        self.expires = try reader.readTimestamp()
+    }
+}
+
+extension SetBackupLease: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.action.rawValue)
+        writer.write(self.holder)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        guard let action = Action(rawValue: try reader.read()) else {
+            throw .invalid(field: "lease action", offset: at)
+        }
+        self.init(action, holder: try reader.read())
+    }
+}
