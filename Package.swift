@@ -97,6 +97,7 @@ let all: [Target] = [
     module("Sources/Core/Delta", "CChecksum Primitives"),
     module("Sources/Core/Formats", "Primitives"),
     module("Sources/Core/HTTPSyntax", "Primitives"),
+    module("Sources/Core/Health", "Primitives Wire"),
     module("Sources/Core/Placement", "Primitives Wire"),
     module("Sources/Core/Signing", "Formats Primitives"),
     module("Sources/Core/SyncPlan", "OrderedStorage Primitives"),
@@ -116,13 +117,13 @@ let all: [Target] = [
     module(
         "Sources/Cluster/ClusterClient",
         """
-        CachePolicy Catalog ChunkProtocol IORuntime OrderedStorage PeerTransport Placement
+        CachePolicy Catalog ChunkProtocol Health IORuntime OrderedStorage PeerTransport Placement
         Primitives Signing Telemetry Wire
         """),
     module(
         "Sources/Cluster/MetaNode",
         """
-        CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography IORuntime
+        CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography Health IORuntime
         OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
         """),
     module(
@@ -154,8 +155,8 @@ let all: [Target] = [
     module(
         "Sources/Edge/FilesAPI",
         """
-        Catalog ChunkProtocol ClusterClient Compression Cryptography Delta DriveAccess Formats
-        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Placement Primitives Signing Wire
+        Catalog ClusterClient Compression Cryptography Delta DriveAccess Formats Gateway HTTPSyntax
+        HTTPTransport Health IORuntime ObjectAccess Placement Primitives Signing Wire
         """),
     module(
         "Sources/Edge/Gateway",
@@ -210,8 +211,8 @@ let all: [Target] = [
     module(
         "Sources/Client/FileClient",
         """
-        Compression Cryptography Delta Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing
-        Telemetry
+        Compression Cryptography Delta Formats HTTPSyntax HTTPTransport Health IORuntime Primitives
+        Signing Telemetry
         """),
     module("Sources/Client/Settings", "FileClient IORuntime Primitives Telemetry"),
     module(
@@ -222,7 +223,7 @@ let all: [Target] = [
         "Sources/Programs/Node",
         """
         Backup CacheNode Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
-        DriveAccess EdgeNode Formats Gateway HTTPSyntax HTTPTransport IORuntime MetaNode
+        DriveAccess EdgeNode Formats Gateway HTTPSyntax HTTPTransport Health IORuntime MetaNode
         ObjectAccess OrderedStorage PeerTransport Placement Primitives Settings Signing StoreNode
         Telemetry Wire
         """),
@@ -230,14 +231,14 @@ let all: [Target] = [
         "Sources/Programs/holdfast",
         """
         Backup CThumbnail Catalog ChunkStore Cryptography DriveAccess EdgeNode FileClient Formats
-        Gateway IORuntime Node OrderedStorage Primitives RocksStore Settings Signing StoreNode
-        SyncAgent SyncPlan Telemetry
+        Gateway Health IORuntime Node OrderedStorage Primitives RocksStore Settings Signing
+        StoreNode SyncAgent SyncPlan Telemetry
         """),
 
     module(
         "Sources/Testing/ChaosKit",
         """
-        Cryptography FileClient Formats HTTPSyntax HTTPTransport IORuntime Linearizability
+        Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime Linearizability
         Primitives Signing Telemetry
         """),
     module("Sources/Testing/Linearizability", ""),
@@ -289,6 +290,7 @@ let all: [Target] = [
     tests("Tests/Core/DeltaTests", "Cryptography Delta Primitives"),
     tests("Tests/Core/FormatsTests", "Formats Primitives", data: ["Archives"]),
     tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
+    tests("Tests/Core/HealthTests", "Health Primitives Wire"),
     tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),
     tests("Tests/Core/SigningTests", "Cryptography Primitives Signing"),
     tests("Tests/Core/SyncPlanTests", "OrderedStorage Primitives SyncPlan TestSupport"),
@@ -319,8 +321,9 @@ let all: [Target] = [
     tests(
         "Tests/Cluster/MetaNodeTests",
         """
-        Catalog CatalogNames ClusterClient Consensus Cryptography IORuntime MetaNode OrderedStorage
-        PeerTransport Placement Primitives SimulatedRuntime Telemetry TestSupport Wire
+        Catalog CatalogNames ClusterClient Consensus Cryptography Health IORuntime MetaNode
+        OrderedStorage PeerTransport Placement Primitives SimulatedRuntime Telemetry TestSupport
+        Wire
         """),
     tests(
         "Tests/Edge/CacheNodeTests",
@@ -382,7 +385,7 @@ let all: [Target] = [
     tests(
         "Tests/Client/FileClientTests",
         """
-        Cryptography FileClient Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing
+        Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime Primitives Signing
         SimulatedRuntime Telemetry
         """),
     tests(
@@ -391,15 +394,15 @@ let all: [Target] = [
     tests(
         "Tests/Programs/ClusterTests",
         """
-        ChaosKit FileClient HTTPSyntax HTTPTransport IORuntime Linearizability Primitives
+        ChaosKit FileClient HTTPSyntax HTTPTransport Health IORuntime Linearizability Primitives
         TestSupport holdfast
         """),
     tests(
         "Tests/Programs/NodeTests",
         """
-        Catalog CatalogNames ChunkProtocol ClusterClient Consensus Cryptography EdgeNode FileClient
-        Gateway HTTPTransport IORuntime MetaNode Node ObjectAccess Placement Primitives Settings
-        Signing SimulatedRuntime StoreNode Telemetry TestSupport Wire
+        Catalog CatalogNames Cryptography EdgeNode Gateway HTTPTransport IORuntime MetaNode Node
+        ObjectAccess Placement Primitives Settings Signing SimulatedRuntime StoreNode Telemetry
+        TestSupport Wire
         """),
     tests(
         "Tests/Testing/SimulatedRuntimeTests",
@@ -408,8 +411,8 @@ let all: [Target] = [
         "Tests/Testing/SimulationTests",
         """
         CacheNode Catalog CatalogNames ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
-        DriveAccess FileClient Formats HTTPSyntax HTTPTransport IORuntime Linearizability MetaNode
-        Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
+        DriveAccess FileClient Formats HTTPSyntax HTTPTransport Health IORuntime Linearizability
+        MetaNode Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
         SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
         """),
     tests("Tests/Testing/SyncSimulationTests", "SyncSimulation TestSupport"),

@@ -456,13 +456,28 @@ paths:
       summary: Get the status of the cluster. Administrators only
       responses:
         "200":
-          description: The nodes, fault tolerance and pending repairs. Unknown numbers are null
+          description: >-
+            The failing health checks, nodes, fault tolerance and pending repairs. Unknown numbers are null.
+            Without a quorum, the response is a 503 of type `no-quorum`
           content:
             application/json:
               schema:
                 type: object
-                required: [nodes, caches, copies, tolerated_losses, repairs]
+                required: [problems, nodes, caches, copies, tolerated_losses, backup_age_seconds, repairs]
                 properties:
+                  problems:
+                    type: array
+                    description: The health checks that fail, most severe first
+                    items:
+                      type: object
+                      required: [check, severity, summary, details, advice]
+                      properties:
+                        check: {type: string, description: "Its name, such as `node_down`"}
+                        severity: {type: string, enum: [warning, error]}
+                        summary: {type: string}
+                        details: {type: array, items: {type: string}}
+                        advice: {type: string}
+                  backup_age_seconds: {type: integer, nullable: true, description: Null if there has been no backup}
                   nodes:
                     type: array
                     description: All nodes except cache nodes
@@ -2220,7 +2235,7 @@ components:
         created_at: {type: string, format: date-time}
     Node:
       type: object
-      required: [id, zone, address, roles, draining, reachable, disk]
+      required: [id, zone, address, roles, draining, reachable, stale_seconds, disk]
       properties:
         id: {type: integer}
         zone: {type: string}
@@ -2228,7 +2243,9 @@ components:
         roles: {type: array, items: {type: string, enum: [edge, meta, store]}}
         draining: {type: boolean, description: Whether its data is being moved to other nodes}
         reachable: {type: boolean}
+        stale_seconds: {type: integer, nullable: true, description: The age of `disk` if the node didn't answer}
         disk:
+          description: "`free` is what files may use, which excludes the reserve"
           type: object
           nullable: true
           required: [size, free, chunk_bytes, chunks]
@@ -2269,19 +2286,13 @@ components:
         - missing_bytes
         - chunks_with_one_copy
         - chunks_without_copy
-        - chunks_unchecked
-        - copies_made
-        - missing_since
-        - unreachable_groups
+        - uncounted_groups
       properties:
         missing_copies: {$ref: "#/components/schemas/Size"}
         missing_bytes: {$ref: "#/components/schemas/Size"}
         chunks_with_one_copy: {$ref: "#/components/schemas/Size"}
         chunks_without_copy: {$ref: "#/components/schemas/Size"}
-        chunks_unchecked: {$ref: "#/components/schemas/Size"}
-        copies_made: {$ref: "#/components/schemas/Size"}
-        missing_since: {type: string, format: date-time, nullable: true}
-        unreachable_groups: {type: integer, description: The number of metadata groups that didn't report}
+        uncounted_groups: {type: integer, description: The number of metadata groups that didn't report}
     Drive:
       type: object
       required: [name, id, role, quota_bytes, file_bytes, version_bytes, trash_bytes, files, folders]

@@ -206,6 +206,22 @@ package actor ChunkStore {
         }
     }
 
+    /// Returns the store's totals, and the free space outside the reserve, without listing the
+    /// segments. The disk figures are 0 if they cannot be read.
+    package func usage() async -> (
+        chunks: UInt64, sealedBytes: UInt64, usableBytes: UInt64, diskBytes: UInt64
+    ) {
+        let (files, directory) = (self.environment.files, self.settings.directory)
+        let disk = await self.environment.blocking(.disk) {
+            () -> (totalBytes: UInt64, freeBytes: UInt64) in
+            do throws(FileError) { return try files.space(directory) } catch { return (0, 0) }
+        }
+        let usableBytes = disk.freeBytes - min(disk.freeBytes, self.settings.reserveBytes)
+        return (
+            self.writer.totals.chunks, self.writer.totals.sealedBytes, usableBytes, disk.totalBytes
+        )
+    }
+
     /// Returns the store's totals and disk space. The disk figures are 0 if they cannot be read.
     package func status() async -> StoreStatus {
         let fileSystem = self.environment.files

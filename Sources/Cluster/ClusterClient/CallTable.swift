@@ -21,12 +21,13 @@ package enum CallTable {
 
     private static var rows: [Row] {
         [
-            // Joining the cluster and finding its leaders.
+            // Joining the cluster, finding its leaders and checking its health.
             Row(
                 callers: [.meta, .store, .edge, .operator],
                 kinds: [
                     MetaCallKind.propose, MetaCallKind.query, MetaCallKind.clock,
                     MetaCallKind.probe, MetaCallKind.forward, StoreCallKind.status,
+                    NodeCallKind.report,
                 ],
                 commands: [AllocateIncarnation.self, SetNodeAddress.self],
                 queries: [TablesQuery.self]),

@@ -8,12 +8,6 @@ import Wire
 
 /// Commands and queries.
 extension ClusterClient {
-    /// The number of node failures that the cluster tolerates, or `nil` if it is not known yet.
-    package var toleratedLosses: Int? {
-        guard let table = self.groupTable, let layout = self.layout else { return nil }
-        return ClusterOverview.toleratedLosses(table, layout)
-    }
-
     /// Submits a command to the group that owns its slot and returns its outcome. Retries carry the
     /// same identity, so the command is applied at most once.
     ///

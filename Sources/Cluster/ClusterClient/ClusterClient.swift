@@ -6,6 +6,7 @@
 // ClusterClient+Routing.swift has the retry loop, forwarding and the circuit breaker.
 
 import Catalog
+import Health
 import IORuntime
 import PeerTransport
 import Placement
@@ -31,6 +32,8 @@ package final class ClusterClient: Sendable {
     /// This process's clock, compared with those of the meta nodes.
     package let clock: ClockView
     let state: Mutex<State>
+    /// The state of `HealthMonitor`. It has its own lock, which requests never wait for.
+    let health = Mutex<(table: ReportTable, latest: ClusterStatus?)>((ReportTable(), nil))
 
     struct State: Sendable {
         var routes: GroupRoutes

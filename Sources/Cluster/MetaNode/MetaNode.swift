@@ -10,6 +10,7 @@
 import Catalog
 import ClusterClient
 import Consensus
+import Health
 import IORuntime
 import OrderedStorage
 import PeerTransport
@@ -485,10 +486,10 @@ package actor MetaNode {
         }
     }
 
-    /// Returns, for each replica, whether it is fenced and which peers differ from it.
-    package func divergenceStatuses() -> [(group: GroupID, isFenced: Bool, differing: [NodeID])] {
-        self.groupOrder.compactMap { group in
-            self.groups[group].map { (group, $0.isFenced, $0.audit.differing) }
+    /// Returns each replica's report, sorted by group.
+    package func replicaReports() -> [NodeReport.Replica] {
+        self.groupOrder.compactMap { id in
+            self.groups[id].map { .init(id, $0, repairs: self.dutyReports.repairs(of: id)) }
         }
     }
 

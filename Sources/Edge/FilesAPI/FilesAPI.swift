@@ -230,6 +230,8 @@ package struct FilesAPI: EdgeAPI {
     }
 
     package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
+        let refusal = ClusterOperations.explain(
+            refusal, of: exchange.head, in: self.drives.objects.metadata.cluster)
         if refusal.status == .unauthorized {
             exchange.extendHeaders {
                 $0.addChecked("WWW-Authenticate", "Bearer realm=\"holdfast\"")

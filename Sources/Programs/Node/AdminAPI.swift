@@ -1,6 +1,8 @@
 import EdgeNode
+import Formats
 import HTTPSyntax
 import HTTPTransport
+import Health
 import IORuntime
 import Primitives
 import Telemetry
@@ -10,11 +12,12 @@ protocol AdminSource: Sendable {
     /// Returns the metrics in the Prometheus text format.
     func metrics() async -> String
     func notReadyReason() async -> String?
-    func status() async -> StatusDocument
+    func report() async -> NodeReport
+    func clusterStatus() async -> ClusterStatus
 }
 
-/// The operator's endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz`, `/status` (JSON),
-/// `/log-level` and `DELETE /cache`. They listen on loopback unless `node.conf` says otherwise.
+/// The operator's endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz`, `/status` and
+/// `/status/cluster` (JSON), `/log-level` and `DELETE /cache`. They listen on loopback by default.
 struct AdminAPI: HTTPResponder {
     let source: any AdminSource
     /// Empties the caches, and returns whether that finished in time.
@@ -46,7 +49,9 @@ struct AdminAPI: HTTPResponder {
             case "/log-level":
                 try await Self.send(exchange, "text/plain", self.logger.level.name + "\n")
             case "/status":
-                try await Self.send(exchange, "application/json", self.source.status().json)
+                try await Self.send(exchange, json: self.source.report())
+            case "/status/cluster":
+                try await Self.send(exchange, json: self.source.clusterStatus())
             default:
                 try await exchange.respond(OutgoingResponse(.notFound))
             }
@@ -77,6 +82,16 @@ struct AdminAPI: HTTPResponder {
             "log level changed", ["from": self.logger.level.name, "to": level.name])
         self.logger.level = level
         return .noContent
+    }
+
+    private static func send(
+        _ exchange: HTTPExchange, json value: some Encodable
+    ) async throws(HTTPExchangeError) {
+        let line: [UInt8]
+        do { line = try JSONValue(encoding: value).line } catch {
+            brokenInvariant("a status has no floating-point numbers: \(error)")
+        }
+        try await Self.send(exchange, "application/json", String(decoding: line, as: UTF8.self))
     }
 
     private static func send(

@@ -3,6 +3,7 @@ import Catalog
 import ClusterClient
 import EdgeNode
 import HTTPTransport
+import Health
 import IORuntime
 import ObjectAccess
 import OrderedStorage
@@ -46,9 +47,10 @@ package final class CacheNodeProcess: Sendable {
             try await node.start(http: configuration.edge, https: configuration.https)
         } catch { throw .cannotListen(option: "--http-listen or --https-listen", error) }
         let source = CacheNodeStatus(
-            configuration: configuration, registry: registry, origin: origin, blocks: blocks,
+            configuration: configuration, process: ProcessMetrics(startup), origin: origin,
+            blocks: blocks,
             node: node)
-        origin.start { source.report }
+        origin.start { source.cacheReport }
         self.admin = try await startup.startAdmin(source) {
             node.dropLeases()
             return await blocks.purge()
@@ -93,30 +95,32 @@ package final class CacheNodeProcess: Sendable {
 /// What the admin port shows of a cache node.
 private struct CacheNodeStatus: AdminSource {
     let configuration: NodeConfiguration
-    let registry: MetricsRegistry
+    let process: ProcessMetrics
     let origin: OriginClient
     let blocks: BlockReader
     let node: CacheNode
 
-    var report: CacheReport {
+    var cacheReport: CacheReport {
         var report = CacheReport(self.blocks)
         report.isReady = self.node.notReadyReason == nil
         return report
     }
 
-    func metrics() -> String { self.registry.exposition }
+    func metrics() -> String { self.process.exposition }
 
     func notReadyReason() -> String? { self.node.notReadyReason }
 
-    func status() -> StatusDocument {
-        let (configuration, report) = (self.configuration, self.report)
+    func report() -> NodeReport { self.process.report(isReady: self.node.notReadyReason == nil) }
+
+    /// A cache node knows only its own cache.
+    func clusterStatus() -> ClusterStatus {
+        let (configuration, report) = (self.configuration, self.cacheReport)
         let record = NodeRecord(
             descriptor: NodeDescriptor(id: configuration.node, zone: configuration.zone),
             address: configuration.address.description, roles: configuration.roles,
             cacheSite: self.origin.site)
-        return StatusDocument(
-            configuration: configuration, isReady: report.isReady, toleratedLosses: nil,
-            groups: [], store: nil,
-            caches: [CacheOverview(record, isUp: report.isReady, report: report)])
+        var status = ClusterStatus(node: configuration.node.rawValue)
+        status.caches = [.init(CacheOverview(record, isUp: report.isReady, report: report))]
+        return status
     }
 }

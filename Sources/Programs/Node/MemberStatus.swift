@@ -1,51 +1,151 @@
 import Catalog
-import ChunkProtocol
 import ChunkStore
 import ClusterClient
 import Consensus
+import Cryptography
 import EdgeNode
+import Health
+import IORuntime
 import MetaNode
+import ObjectAccess
 import PeerTransport
 import Primitives
+import StoreNode
+import Synchronization
 import Telemetry
 
-/// What the admin port shows of a node with the roles edge, meta or store.
-struct MemberStatus: AdminSource {
-    let identity: NodeIdentity
-    let registry: MetricsRegistry
-    let cluster: ClusterClient
-    let peers: PeerConnections
-    let meta: MetaNode?
-    let store: ChunkStore?
-    let health: HealthEndpoints
+/// Reports on a node with the roles edge, meta or store, to its peers and on its admin port, and
+/// logs changes of the cluster's health.
+final class MemberStatus: AdminSource {
+    private let startup: NodeStartup
+    private let cluster: ClusterClient
+    private let peers: PeerConnections
+    private let meta: MetaNode?
+    private let store: ChunkStore?
+    private let janitor: Janitor?
+    private let readiness: HealthEndpoints
+    private let process: ProcessMetrics
+    /// The last measurement of the store. Reports don't wait for a disk, which may hang.
+    private let space = Mutex<NodeReport.Store?>(nil)
+    private let isStopping = Atomic(false)
 
-    func metrics() async -> String {
-        self.registry.exposition + PeerLink.exposition(of: await self.links())
+    init(
+        _ startup: NodeStartup, cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?,
+        store: ChunkStore?, janitor: Janitor?, readiness: HealthEndpoints
+    ) {
+        self.startup = startup
+        self.cluster = cluster
+        self.peers = peers
+        self.meta = meta
+        self.store = store
+        self.janitor = janitor
+        self.readiness = readiness
+        self.process = ProcessMetrics(startup)
     }
 
-    func notReadyReason() async -> String? { await self.health.notReadyReason() }
+    // MARK: - Monitoring
 
-    private func links() async -> [PeerLink] {
-        let lossy = await self.meta?.lossyPeers ?? []
-        return self.peers.reachability.map { node, isReachable in
-            PeerLink(node: node, state: !isReachable ? .down : lossy.contains(node) ? .lossy : .up)
+    /// Measures the store and checks the cluster periodically, until `stop`.
+    func start() {
+        let loop = self.startup.loop
+        if let store = self.store {
+            loop.spawn { repeat { await self.measure(store) } while await self.pause() }
+        }
+        loop.spawn {
+            var log = HealthLog(self.startup.logger.component("health"), start: loop.now)
+            while await self.pause() {
+                let status = await HealthMonitor(self.cluster).check()
+                if !self.isStopping.load(ordering: .relaxed) {
+                    log.note(status.problems, at: loop.now)
+                }
+            }
         }
     }
 
-    func status() async -> StatusDocument {
-        StatusDocument(
-            configuration: self.identity.configuration,
-            isReady: self.cluster.incarnation != nil, toleratedLosses: self.cluster.toleratedLosses,
-            members: self.cluster.nodes.filter(\.isPeer).map(\.id).sorted(),
-            links: await self.links(),
-            groups: await self.meta?.groupStatuses() ?? [],
-            audits: self.meta?.dutyReports.auditResults ?? [],
-            repairs: self.meta?.dutyReports.repairProgress ?? [],
-            store: await self.store?.status(),
-            masterKeys: await self.meta?.masterKeys.report(),
-            disk: await self.meta?.diskStatus,
-            clock: (self.cluster.clock.verdict, known: self.cluster.clock.knownClocks),
-            replicas: await self.meta?.divergenceStatuses() ?? [],
-            caches: self.identity.configuration.roles.contains(.edge) ? self.cluster.caches : [])
+    func stop() { self.isStopping.store(true, ordering: .relaxed) }
+
+    /// Waits for the next period, and returns whether to go on. The periods keep their pace even
+    /// if a check has to wait for a node.
+    private func pause() async -> Bool {
+        let (loop, period) = (self.startup.loop, ReportTable.period)
+        let elapsed = (loop.now - self.process.started).wholeNanoseconds % period.wholeNanoseconds
+        do { try await loop.sleep(for: period - .nanoseconds(elapsed)) } catch { return false }
+        return !self.isStopping.load(ordering: .relaxed)
+    }
+
+    private func measure(_ store: ChunkStore) async {
+        let usage = await store.usage()
+        var space = NodeReport.Store()
+        (space.chunks, space.usedBytes) = (usage.chunks, usage.sealedBytes)
+        (space.usableBytes, space.capacityBytes) = (usage.usableBytes, usage.diskBytes)
+        space.isFull = usage.usableBytes < UInt64(self.startup.options.access.chunkBytes)
+        space.badChunks = self.janitor?.scrubStatus.badChunks ?? 0
+        self.space.withLock { $0 = space }
+    }
+
+    // MARK: - Reports
+
+    func report() async -> NodeReport { await self.report(includingKeys: true) }
+
+    /// Returns the report for a peer. The master keys matter only during a rotation.
+    func peerReport() async -> NodeReport {
+        await self.report(includingKeys: (self.meta?.masterKeys.ring.ids.count ?? 0) > 1)
+    }
+
+    private func report(includingKeys: Bool) async -> NodeReport {
+        var report = self.process.report(isReady: self.cluster.incarnation != nil)
+        let lossy = await self.meta?.lossyPeers ?? []
+        report.links = self.peers.reachability.map { node, isReachable in
+            NodeReport.Link(
+                node: node.rawValue,
+                state: !isReachable ? .down : lossy.contains(node) ? .lossy : .up)
+        }
+        report.store = self.space.withLock { $0 }
+        report.clockOffsetMilliseconds = self.cluster.clock.verdict.offset.map {
+            $0.wholeNanoseconds / 1_000_000
+        }
+        guard let meta = self.meta else { return report }
+        report.groups = await meta.replicaReports()
+        let disk = await meta.diskStatus
+        report.disk = NodeReport.Disk(
+            isFull: disk.space != .ample,
+            missingBytes: disk.space == .ample
+                ? 0 : disk.recoveryBytes - min(disk.recoveryBytes, disk.freeBytes))
+        if includingKeys {
+            report.masterKeys = NodeReport.MasterKeys(await meta.masterKeys.report())
+        }
+        return report
+    }
+
+    func clusterStatus() async -> ClusterStatus {
+        var status = await HealthMonitor(self.cluster).check()
+        if !self.startup.configuration.roles.contains(.edge) { status.caches = [] }
+        return status
+    }
+
+    func notReadyReason() async -> String? { await self.readiness.notReadyReason() }
+
+    func metrics() async -> String {
+        let gauges = StatusGauges()
+        gauges.add(await self.report(includingKeys: false))
+        gauges.add(HealthMonitor(self.cluster).latest)
+        if let backup = self.cluster.backupStatus {
+            gauges.set(
+                "holdfast_backup_last_success_timestamp_seconds",
+                to: UInt64(clamping: backup.time.milliseconds / 1_000),
+                "When the last complete backup began.")
+        }
+        return self.process.exposition + gauges.exposition
+    }
+}
+
+extension NodeReport.MasterKeys {
+    fileprivate init(_ keys: MasterKeyReport) {
+        self.init()
+        self.held = keys.held.map(\.description)
+        self.active = keys.system.wrapping?.description
+        self.former = keys.system.former.map(\.description)
+        self.retired = keys.system.retired.map(\.description)
+        self.secretsWaiting = keys.waiting.reduce(0) { $0 &+ $1.secrets }
     }
 }

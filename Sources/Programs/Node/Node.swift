@@ -34,6 +34,7 @@ package final class Node: Sendable {
     package let diskFailureRecoveries: Counter
     private let edge: EdgeNode?
     private let backups: SpawnedTask?
+    private let status: MemberStatus
     private let admin: HTTPServer
     private let peers: PeerConnections
     private let loop: any EventLoop
@@ -53,6 +54,7 @@ package final class Node: Sendable {
             NodeStartup(identity, options, security: security, in: environment, stores: stores))
         node.loop.spawn { await node.joinCluster() }
         node.janitor?.start()
+        node.status.start()
         return node
     }
 
@@ -93,10 +95,11 @@ package final class Node: Sendable {
         if let edge { router.serve(edge: edge) }
 
         let status = MemberStatus(
-            identity: startup.identity, registry: startup.registry, cluster: cluster, peers: peers,
-            meta: meta, store: store, health: edge?.health ?? HealthEndpoints(cluster))
+            startup, cluster: cluster, peers: peers, meta: meta, store: store, janitor: janitor,
+            readiness: edge?.health ?? HealthEndpoints(cluster))
+        router.serve(status: status)
         self.admin = try await startup.startAdmin(status) { await access.blocks.purge() }
-        self.janitor = janitor
+        (self.janitor, self.status) = (janitor, status)
         (self.identity, self.registry) = (startup.identity, startup.registry)
         (self.loop, self.logger) = (startup.loop, startup.logger)
         (self.peers, self.cluster, self.access) = (peers, cluster, access)
@@ -118,6 +121,7 @@ package final class Node: Sendable {
     /// have noticed, finishes requests, and closes the stores.
     package func stop(by deadline: Instant) async {
         self.backups?.cancel()
+        self.status.stop()
         let noticed = self.edge?.beginDrain()
         await self.meta?.drain()
         if let noticed, noticed > self.loop.now {

@@ -12,6 +12,9 @@ import Telemetry
 /// The initial values here and in the components' types are the defaults. `NodeSetting.all` lists
 /// those that an operator can change.
 package struct NodeOptions: Sendable {
+    /// The version of this release.
+    package static let version = "0.1.0"
+
     package var identityDirectory: String
     package var dataDirectory: String
     /// The commit from which the program was built. Only the `holdfast` module knows it.

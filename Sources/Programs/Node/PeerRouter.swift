@@ -1,6 +1,7 @@
 import ClusterClient
 import Cryptography
 import EdgeNode
+import Health
 import IORuntime
 import MetaNode
 import PeerTransport
@@ -8,6 +9,7 @@ import Primitives
 import StoreNode
 import Synchronization
 import Telemetry
+import Wire
 
 /// Checks peer requests and messages against `CallTable`, and routes them to this node's roles by
 /// the high byte of their kind.
@@ -17,6 +19,7 @@ final class PeerRouter: PeerResponder {
         var store: StoreNode?
         var cluster: ClusterClient?
         var edge: EdgeNode?
+        var status: MemberStatus?
     }
 
     /// This code is part of the wire protocol and must not change.
@@ -43,6 +46,8 @@ final class PeerRouter: PeerResponder {
     /// Adds the edge, which starts after the other roles.
     func serve(edge: EdgeNode) { self.roles.withLock { $0.edge = edge } }
 
+    func serve(status: MemberStatus) { self.roles.withLock { $0.status = status } }
+
     func respond(to request: PeerRequest, from peer: Caller) async -> PeerReply {
         let reply = await self.route(request, from: self.withRoles(peer))
         if case .refused(MetaCallRefusal.forbidden, _) = reply { self.forbiddenCalls.add() }
@@ -59,6 +64,10 @@ final class PeerRouter: PeerResponder {
             if let meta = roles.meta { return await meta.answer(request, from: caller) }
         case 2:
             if let store = roles.store { return await store.answer(request, from: caller.node) }
+        case NodeCallKind.report >> 8:
+            if let status = roles.status {
+                return .response(PeerResponse(head: await status.peerReport().encoded))
+            }
         default: break
         }
         return .refused(

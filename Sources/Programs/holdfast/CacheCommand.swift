@@ -72,8 +72,8 @@ enum CacheCommand {
         _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws(CommandError) -> Int32 {
         let client = StatusClient(environment, loop: environment.loops[0])
-        let results = await client.query(try await self.addresses(options, environment))
-        let table = CacheTable(results)
+        let results = await client.views(at: try await self.addresses(options, environment))
+        let table = CacheTable(results.compactMap { try? $0.get() })
         guard !table.isEmpty else { throw .failed("no edge or cache node is responding") }
         for line in table.lines { OutputLine.write(line) }
         return ExitStatus.success

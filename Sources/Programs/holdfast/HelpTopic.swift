@@ -129,7 +129,7 @@ struct HelpTopic: Sendable {
                       "sha256", "checksums": {"crc64nvme": …}, "headers": {…}}
                      {"bucket", "created"}
             du       {"name", "objects", "sizeBytes"}: each folder, then the total
-            status   {"address", "state", "node" or "error"}; last {"degraded", "problems"}
+            status   {"problems": [{"check", "details", …}], "nodes", "groups", …}
             link     show: {"link": {"target", "expires", …}, "valid", "reason"}
                      PATH --list: {"id", "label", "created", "expires", "role", …}
             trash    {"id", "path", "isFolder", "sizeBytes", "deleted", "deletedBy"}

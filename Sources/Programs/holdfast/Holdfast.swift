@@ -20,7 +20,7 @@ enum Holdfast {
         guard let name = words.popFirst() else { Self.exit(usage: "missing command") }
         if ["version", "--version"].contains(name) {
             // The RecordCommit plugin generates `buildCommit`.
-            Self.exit(help: "holdfast \(StatusDocument.version) (commit \(buildCommit))\n")
+            Self.exit(help: "holdfast \(NodeOptions.version) (commit \(buildCommit))\n")
         }
         if ["help", "--help", "-h"].contains(name) {
             guard let topic = words.first else { Self.exit(help: Self.help) }

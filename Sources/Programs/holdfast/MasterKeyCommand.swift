@@ -1,5 +1,6 @@
 import Cryptography
 import FileClient
+import Health
 import IORuntime
 import Node
 import Primitives
@@ -117,18 +118,19 @@ struct MasterKeyCommand {
         _ key: MasterKeyID, _ environment: RealEnvironment
     ) async throws(CommandError) {
         let addresses = try await self.options.adminAddresses(in: environment)
-        let asked = await StatusClient(environment, loop: environment.loops[0]).query(addresses)
-        let reports = asked.compactMap(\.masterKeys)
+        let asked = await StatusClient(environment, loop: environment.loops[0]).reports(
+            at: addresses)
+        let reports = asked.compactMap { try? $0.get().masterKeys }
         guard !reports.isEmpty else {
             throw .failed("cannot check whether \(key) is still needed: no meta node responded")
         }
         guard !reports.contains(where: { $0.retired.contains(key.description) }) else { return }
-        let waiting = reports.flatMap(\.waiting).map(\.secrets).max() ?? 0
+        let waiting = reports.map(\.secretsWaiting).max() ?? 0
         if reports.contains(where: { $0.active == key.description }) {
             throw .failed("\(key) is the active master key; run rotate-master first")
         }
         throw .failed(
-            "\(key) is not retired yet (up to \(waiting) secrets per group still need to be "
+            "\(key) is not retired yet (\(waiting) secrets still need to be "
                 + "re-encrypted); see holdfast status")
     }
 }

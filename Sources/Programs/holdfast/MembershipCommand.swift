@@ -11,17 +11,17 @@ import Signing
 struct MembershipCommand {
     static let help = """
         Usage: holdfast node list|add --dir DIR [OPTIONS]
-               holdfast node drain|undrain|remove --dir DIR ID [OPTIONS]
+               holdfast node drain|undrain|remove|ok-to-stop --dir DIR ID [OPTIONS]
 
         Manage the nodes of the running cluster in DIR, and update DIR/env.
 
           list     list the nodes, their states and roles, and where they vote
           add      create an identity with a new ID, to be copied to the new machine.
                    The node becomes a voter if a group needs one
-          drain    move the node's votes and chunks to other nodes, and wait until that
-                   is done. The node keeps serving requests
+          drain    move the node's votes and chunks away while it serves, and wait
           undrain  cancel a drain
           remove   remove a node permanently and revoke its certificate
+          ok-to-stop  exit with 1 if stopping the node now would make data unavailable
 
           --zone ZONE      add: the failure domain (default: the zone with the fewest
                            nodes, or a new one if every node has its own)
@@ -35,7 +35,7 @@ struct MembershipCommand {
           --accept-loss N  remove: accept losing the last copy of exactly N chunks
 
         """
-    static let verbs = ["list", "add", "drain", "undrain", "remove"]
+    static let verbs = ["list", "add", "drain", "undrain", "remove", "ok-to-stop"]
     static let flags = ["lost", "force"]
     static let values = ["dir", "zone", "host", "base-port", "roles", "url", "accept-loss"]
     private static let basePortRange = 1024...65_000

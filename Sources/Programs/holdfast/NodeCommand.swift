@@ -6,10 +6,17 @@ enum NodeCommand {
         name: "node", summary: "add and remove nodes; manage their caches",
         help: MembershipCommand.help, verbs: MembershipCommand.verbs,
         parser: OptionParser(
-            flags: MembershipCommand.flags, values: MembershipCommand.values, operands: 1...2,
+            flags: MembershipCommand.flags, values: MembershipCommand.values + ["admin"],
+            operands: 1...2,
             operandName: MembershipCommand.verbs.joined(separator: "|")),
         run: { options, environment async throws(CommandError) in
-            try await MembershipCommand(options).run(in: environment)
+            if options.operands[0] == "ok-to-stop" {
+                try await StatusCommand.checkStop(options, environment)
+            } else if options.isGiven("admin") {
+                throw .option("admin", requires: "ok-to-stop")
+            } else {
+                try await MembershipCommand(options).run(in: environment)
+            }
             return 0
         })
 }

@@ -1,68 +1,66 @@
 import FileClient
+import Health
 import IORuntime
 import Settings
 
 enum StatusCommand {
     static let subcommand = Subcommand(
-        name: "status", summary: "show the state of every node",
+        name: "status", summary: "show the cluster's health, and what to do about it",
         help: """
             Usage: holdfast status [--dir DIR | --admin HOST:PORT,…]
 
-            Query the admin port of each node. Show its zone and roles, the groups that it
-            leads, Raft terms, applied entries and lag, chunks and disk space, broken links
-            between nodes, cache hits, and how many failures the cluster can tolerate.
+            Ask a node about the whole cluster, which needs no quorum. Show each node's
+            state and usable space, each group's leader, and every health check that fails,
+            with what to do. Of several nodes, the one that reaches the most others answers.
 
-            Exits with 1 if the cluster is degraded: a node is down, unreachable or joining,
-            a link is broken or lossy, a group has no leader, a log is recovering, copies
-            are missing, or a metadata disk is nearly full.
+            Exits with 1 if a check fails, or if no node responds.
 
               --dir DIR          a server's or cluster's directory (default: this machine's)
               --admin LIST       comma-separated admin addresses (or HOLDFAST_ADMIN)
               --config FILE      read settings from FILE (or HOLDFAST_CONFIG)
-              --json             print one JSON object per line; see holdfast help json
+              --json             print one JSON object; see holdfast help json
 
             """,
         parser: OptionParser(flags: ["json"], values: ["dir", "admin", "config"]),
         run: { options, environment async throws(CommandError) in
-            let addresses = try await options.adminAddresses(in: environment)
-            let client = StatusClient(environment, loop: environment.loops[0])
-            let asked = await client.query(addresses)
-            let table = StatusTable(asked)
-            let health = table.health
+            let status = try await Self.fetch(options, environment)
             let text =
                 options.flag("json")
-                ? asked.map { JSONLine.text(StatusLine($0, health)) }.joined()
-                    + JSONLine.text(HealthLine(health))
-                : table.lines.joined(separator: "\n") + "\n"
+                ? JSONLine.text(status) : StatusTable(status).lines.joined(separator: "\n") + "\n"
             guard Terminal.write(text, to: .output) else { return 1 }
-            return health.isDegraded ? 1 : 0
+            return status.isDegraded ? 1 : 0
         })
-}
 
-/// The last line of `--json`.
-private struct HealthLine: Encodable {
-    let degraded: Bool
-    let problems: [String]
-
-    init(_ health: ClusterHealth) {
-        self.degraded = health.isDegraded
-        self.problems = health.problems
+    /// Runs `holdfast node ok-to-stop ID`.
+    static func checkStop(
+        _ options: ParsedOptions, _ environment: RealEnvironment
+    ) async throws(CommandError) {
+        guard options.operands.count == 2, let node = UInt32(options.operands[1]) else {
+            throw .usage("node ok-to-stop requires a node ID")
+        }
+        let status = try await Self.fetch(options, environment)
+        guard
+            status.nodes.contains(where: { $0.id == node })
+                || status.caches.contains(where: { $0.node == node })
+        else { throw .failed("node \(node) is not in the cluster; see holdfast status") }
+        let reasons = status.reasonsNotToStop(node)
+        guard reasons.isEmpty else {
+            throw .failed("node \(node) is not ok to stop: " + reasons.joined(separator: "; "))
+        }
+        OutputLine.write("node \(node) is ok to stop")
     }
-}
 
-/// One node's status or error, for `--json`.
-private struct StatusLine: Encodable {
-    let address: String
-    let state: ClusterHealth.State
-    private(set) var node: NodeStatus?
-    private(set) var error: String?
-
-    init(_ asked: NodeStatusResult, _ health: ClusterHealth) {
-        self.state = health.state(of: asked)
-        self.address = asked.address.description
-        switch asked.result {
-        case .success(let status): self.node = status
-        case .failure(let error): self.error = "\(error)"
+    private static func fetch(
+        _ options: ParsedOptions, _ environment: RealEnvironment
+    ) async throws(CommandError) -> ClusterStatus {
+        let addresses = try await options.adminAddresses(in: environment)
+        do throws(NodeStatusError) {
+            return try await StatusClient(environment, loop: environment.loops[0]).status(
+                at: addresses)
+        } catch {
+            let places = addresses.map(\.description).joined(separator: ", ")
+            let hint = error == .cacheNode ? "" : "; start the node, or run this on another one"
+            throw .failed("no status from \(places): \(error)\(hint)")
         }
     }
 }

@@ -20,6 +20,9 @@ package protocol Environment: AnyObject, Sendable {
     /// The wall clock, which may jump.
     var wallClock: Timestamp { get }
 
+    /// The resident memory of the process, or `nil` if it is unknown.
+    var residentBytes: UInt64? { get }
+
     /// Returns cryptographically secure random bytes. In simulation they come from the seed.
     func randomBytes(_ count: Int) -> [UInt8]
 
@@ -113,6 +116,8 @@ package struct SpawnedTask: Sendable {
 }
 
 extension Environment {
+    package var residentBytes: UInt64? { nil }
+
     /// Runs throwing work on a thread that may block, and rethrows its error.
     package func blocking<Value: Sendable, Failure: Error>(
         _ lane: BlockingLane, throwing work: @escaping @Sendable () throws(Failure) -> Value

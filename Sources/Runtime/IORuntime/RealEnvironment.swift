@@ -49,6 +49,17 @@ package final class RealEnvironment: Environment {
     package var now: Instant { Instant(nanoseconds: holdfast_monotonic_time()) }
     package var wallClock: Timestamp { Timestamp(milliseconds: holdfast_wall_time()) }
 
+    /// The second number in `statm`, in pages. See proc(5). Reading it never blocks.
+    package var residentBytes: UInt64? {
+        let file = holdfast_open("/proc/self/statm", O_RDONLY, 0)
+        guard file >= 0 else { return nil }
+        defer { Glibc.close(file) }
+        var text = [UInt8](repeating: 0, count: 128)
+        let count = Glibc.read(file, &text, 128)
+        let field = text.prefix(max(0, count)).drop { $0 != 0x20 }.dropFirst().prefix { $0 != 0x20 }
+        return UInt64(String(decoding: field, as: UTF8.self)).map { $0 * UInt64(getpagesize()) }
+    }
+
     package func randomBytes(_ count: Int) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             guard let base = buffer.baseAddress else { return }

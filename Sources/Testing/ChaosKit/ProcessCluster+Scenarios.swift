@@ -1,4 +1,5 @@
 import FileClient
+import Health
 import IORuntime
 import Primitives
 
@@ -29,7 +30,7 @@ extension ProcessCluster {
     func leaders() async -> [UInt32: NodeID] {
         var leaders: [UInt32: NodeID] = [:]
         for (node, status) in zip(self.nodes, await self.statuses(of: self.nodes)) {
-            for group in status?.groups ?? [] where group.role == "leader" {
+            for group in status?.groups ?? [] where group.leader == node.rawValue {
                 leaders[group.group] = node
             }
         }

@@ -4,6 +4,7 @@
 // P2, …) that the scenarios check.
 
 import FileClient
+import Health
 import IORuntime
 import Primitives
 
@@ -262,14 +263,9 @@ package actor ProcessCluster {
     }
 
     /// Returns each node's status, or `nil` for a node that doesn't respond.
-    package func statuses(of nodes: [NodeID]) async -> [NodeStatus?] {
+    package func statuses(of nodes: [NodeID]) async -> [NodeReport?] {
         let addresses = nodes.map { self.variables.adminAddresses[Self.position(of: $0)] }
-        return await self.statuses.query(addresses).map { asked in
-            switch asked.result {
-            case .success(let status): status
-            case .failure: nil
-            }
-        }
+        return await self.statuses.reports(at: addresses).map { try? $0.get() }
     }
 
     /// Returns the end of a node's log.

@@ -1,5 +1,6 @@
 import FileClient
 import Formats
+import Health
 import Primitives
 import Testing
 
@@ -63,7 +64,7 @@ import Testing
             ("<R><EncodingType>url</EncodingType><C a=\"1\"><K>a%20&lt;&#65;</K></C>"
                 + "<![CDATA[x]]><!-- y --></R>").utf8)
         let status = Array(
-            #"{"node":1,"cluster":"ff","zone":"a","version":"1","durability":"p","groups":[]}"#.utf8
+            #"{"node":1,"nodes":[],"groups":[],"caches":[],"problems":[],"copies":3}"#.utf8
         )
         var generator = SeededGenerator(seed: 11)
         var parsed = 0
@@ -79,7 +80,7 @@ import Testing
                     }
                     if bytes.isEmpty { bytes = [0] }
                 }
-                if NodeStatus(json: bytes) != nil { parsed += 1 }
+                if JSONValue(bytes)?.decode(as: ClusterStatus.self) != nil { parsed += 1 }
                 do throws(XMLElement.Failure) {
                     if ListingPage(try XMLElement.read(bytes)) == nil { parsed += 1 }
                 } catch {
@@ -88,18 +89,6 @@ import Testing
             }
         }
         #expect(parsed > 0)
-    }
-
-    @Test func `a node's status is parsed`() {
-        let json = """
-            {"node":1,"cluster":"00ff","zone":"a","version":"1.0","durability":"any two",
-             "groups":[{"group":0,"role":"leader","term":3,"leader":1,"applied":10,"commit":11}],
-             "store":{"chunks":2,"sealedBytes":3,"segments":1,"freeBytes":4}}
-            """
-        let status = NodeStatus(json: Array(json.utf8))
-        #expect(status?.groups?.first?.term == 3)
-        #expect(status?.store?.freeBytes == 4)
-        #expect(NodeStatus(json: Array("{}".utf8)) == nil)
     }
 
     @Test func `a refusal shows its subject, code, message and hint`() {

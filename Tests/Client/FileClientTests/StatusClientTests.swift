@@ -1,6 +1,7 @@
 import FileClient
 import HTTPSyntax
 import HTTPTransport
+import Health
 import IORuntime
 import Primitives
 import SimulatedRuntime
@@ -24,7 +25,8 @@ private struct FixedStatus: HTTPResponder {
 
 @Suite struct StatusClientTests {
     @Test func `every node is queried, and each kind of failure is distinguished`() {
-        let good = #"{"node":7,"cluster":"ff","zone":"a","version":"1","durability":"p"}"#
+        let good =
+            #"{"node":7,"version":"1","ready":true,"links":[],"groups":[],"certificates":[]}"#
         let answers: [FixedStatus?] = [
             FixedStatus(status: .ok, text: good), FixedStatus(status: .ok, text: "<html>"),
             FixedStatus(status: .unavailable, text: good), nil,
@@ -53,11 +55,11 @@ private struct FixedStatus: HTTPResponder {
         simulator.spawn("ask", on: environment.simulatedLoops[0]) {
             do { try await environment.loops[0].sleep(for: .seconds(1)) } catch { return }
             let start = environment.now
-            let nodes = await StatusClient(environment, loop: environment.loops[0]).query(results)
-            #expect(nodes.map(\.address) == results)
+            let nodes = await StatusClient(environment, loop: environment.loops[0]).reports(
+                at: results)
             var node: UInt32?
             var errors: [NodeStatusError] = []
-            for result in nodes.map(\.result) {
+            for result in nodes {
                 switch result {
                 case .success(let status): node = status.node
                 case .failure(let failure): errors.append(failure)

@@ -42,6 +42,7 @@ import Wire
             Self.kinds(of: Self.store) == [
                 MetaCallKind.propose, MetaCallKind.query, MetaCallKind.clock, MetaCallKind.probe,
                 MetaCallKind.forward, StoreCallKind.status, StoreCallKind.copyChunk,
+                NodeCallKind.report,
             ])
         #expect(
             Self.commands(of: Self.store) == [

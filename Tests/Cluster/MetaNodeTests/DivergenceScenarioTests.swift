@@ -2,6 +2,7 @@ import Catalog
 import CatalogNames
 import ClusterClient
 import Consensus
+import Health
 import IORuntime
 import MetaNode
 import OrderedStorage
@@ -113,9 +114,9 @@ struct DivergenceScenarioTests {
             // After a snapshot it is a normal replica again.
             try await world.waitAsync("it agrees with all peers") {
                 let allMetadata =
-                    try await world.ask(wrong) { await $0.meta.divergenceStatuses() } ?? []
-                let own = try #require(allMetadata.first { $0.group == Self.group })
-                return !own.isFenced && own.differing == []
+                    try await world.ask(wrong) { await $0.meta.replicaReports() } ?? []
+                let own = try #require(allMetadata.first { $0.group == Self.group.rawValue })
+                return !own.isFenced && own.differsFrom == []
             }
             #expect(world.process(wrong)?.meta.counters.snapshots.installed.value == 1)
         }
@@ -133,11 +134,11 @@ struct DivergenceScenarioTests {
             try await world.simulator.loop.sleep(for: .seconds(2))
             for machine in world.machines {
                 let allMetadata = try await world.ask(machine) {
-                    await $0.meta.divergenceStatuses()
+                    await $0.meta.replicaReports()
                 }
                 for metadata in allMetadata ?? [] {
                     #expect(!metadata.isFenced)
-                    #expect(metadata.differing == [])
+                    #expect(metadata.differsFrom == [])
                 }
                 #expect(world.process(machine)?.meta.counters.divergences.value == 0)
             }

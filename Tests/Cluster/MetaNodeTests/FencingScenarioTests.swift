@@ -2,6 +2,7 @@ import Catalog
 import CatalogNames
 import ClusterClient
 import Consensus
+import Health
 import IORuntime
 import MetaNode
 import PeerTransport
@@ -97,7 +98,7 @@ struct FencingScenarioTests {
                 Self.contradict(
                     process, by: others, at: end.index, ReplicaDigest(state: 1, log: end.chain))
                 // The claims are processed before this returns.
-                _ = await meta.divergenceStatuses()
+                _ = await meta.replicaReports()
                 let followed = await follow()
                 return [
                     answeredBefore, followedBefore, meta.counters.fences.value == 1,
@@ -110,7 +111,7 @@ struct FencingScenarioTests {
             let meta = try #require(world.process(wrong)?.meta)
             try await world.waitAsync("it answers again") {
                 try await world.ask(wrong) { _ in
-                    await meta.divergenceStatuses().allSatisfy { !$0.isFenced }
+                    await meta.replicaReports().allSatisfy { !$0.isFenced }
                 } ?? false
             }
         }
@@ -169,7 +170,7 @@ struct FencingScenarioTests {
             let (former, now) = (try #require(before), try #require(after))
             #expect(now.term >= former.term)
             #expect(now.last.position >= former.last.position)
-            #expect(await meta.divergenceStatuses().allSatisfy { !$0.isFenced })
+            #expect(await meta.replicaReports().allSatisfy { !$0.isFenced })
             try await Self.create(8..<10, in: world, through: wrong)
         }
     }

@@ -1,9 +1,12 @@
 """Signing in and out, invitations, profiles, two-factor authentication and administration."""
 
+import re
+import urllib.request
+
 import pytest
 from playwright.sync_api import expect
 
-from support.cluster import totp, unique
+from support.cluster import totp, unique, wait_for
 
 
 def test_signing_out_removes_file_names_from_the_browser(user, visit):
@@ -118,7 +121,31 @@ def test_the_cluster_view_says_how_many_nodes_can_fail(own_cluster, sign_in):
     expect(admin.text("All data is fully replicated")).to_be_visible()
     expect(admin.text("Healthy", exact=True)).to_have_count(5)
     admin.expect_accessible()
-    admin.allow.append("status of 503")
-    admin.page.route("**/v1/cluster", lambda route: route.fulfill(status=503))
-    expect(admin.heading("The cluster isn’t responding")).to_be_visible(timeout=15_000)
+
+
+def test_an_outage_shows_in_the_banner_the_status_the_log_and_the_metrics(own_cluster, sign_in):
+    admin = sign_in(own_cluster.add_user("--administrator"))
+    admin.allow += ["status of 503", "ERR_CONNECTION_REFUSED", "WebSocket"]
+    banner = admin.page.get_by_role("region", name="Cluster health")
+    own_cluster.kill(5)
+    expect(banner).to_contain_text("A node is down", timeout=10_000)
+    banner.get_by_role("link").click()
+    expect(admin.text("node 5 is down")).to_be_visible()
+    admin.expect_accessible()
+
+    own_cluster.kill(4)
+    assert "not ok to stop" in own_cluster.admin("node", "ok-to-stop", "3", fails=True)
+    own_cluster.kill(3)
+    expect(banner).to_contain_text("no quorum. Start or reconnect", timeout=10_000)
+    expect(admin.text("out of date")).to_be_visible()
     expect(admin.text("Healthy", exact=True)).to_have_count(0)
+    with urllib.request.urlopen(f"http://{own_cluster.setting(1, 'admin')}/metrics", timeout=10) as response:
+        metrics = response.read().decode()
+    assert 'holdfast_health_check{check="no_quorum"} 1' in metrics
+    assert re.search(r"^process_resident_memory_bytes \d{7,}$", metrics, re.M)
+    log = own_cluster.directory / "node-1" / "log"
+    wait_for("the log has the error", lambda: re.search("level=error .*check=no_quorum", log.read_text()))
+
+    own_cluster.start(3, 4, 5)
+    expect(admin.text("Healthy", exact=True)).to_have_count(5, timeout=20_000)
+    wait_for("the log has the recovery", lambda: re.search('recovered" check=no_quorum', log.read_text()))

@@ -1,6 +1,7 @@
 import ChaosKit
 import FileClient
 import Foundation
+import Health
 import IORuntime
 import Primitives
 import Testing
@@ -64,12 +65,12 @@ private struct LogDamage: Sendable {
     /// Waits until a node is ready and has recovered all its entries.
     func untilRecovered(_ node: NodeID) async throws {
         try await self.cluster.awaitReady([node])
-        try await self.until(node, "recover") { $0.recovering == nil }
+        try await self.until(node, "recover") { !$0.isRecovering }
     }
 
     /// Waits until a condition holds for every replica of a node.
     private func until(
-        _ node: NodeID, _ goal: String, _ holds: (NodeStatus.Group) -> Bool
+        _ node: NodeID, _ goal: String, _ holds: (NodeReport.Replica) -> Bool
     ) async throws {
         let end = self.loop.now + Self.timeout
         while true {
@@ -162,7 +163,7 @@ private struct LogDamage: Sendable {
     /// Returns a node's exit status, or `nil` if all witnesses' groups have moved to later terms,
     /// since a new leader doesn't know what the node had acknowledged.
     private func end(
-        of node: NodeID, noticedBy witnesses: [NodeStatus.Group]
+        of node: NodeID, noticedBy witnesses: [NodeReport.Replica]
     ) async throws -> ChildProcess.ExitStatus? {
         let end = self.loop.now + Self.timeout
         while self.loop.now < end {
@@ -184,13 +185,15 @@ private struct LogDamage: Sendable {
     }
 
     /// Returns the data groups that other nodes lead.
-    private func leadersOfObjects(besides node: NodeID) async -> [NodeStatus.Group] {
-        await self.groups(of: self.cluster.nodes.filter { $0 != node })
-            .filter { $0.role == "leader" && GroupID($0.group) != .system }
+    private func leadersOfObjects(besides node: NodeID) async -> [NodeReport.Replica] {
+        await self.cluster.statuses(of: self.cluster.nodes.filter { $0 != node })
+            .compactMap { $0 }.flatMap { report in
+                report.groups.filter { $0.leader == report.node && GroupID($0.group) != .system }
+            }
     }
 
     /// Returns the replicas of those nodes that respond.
-    private func groups(of nodes: [NodeID]) async -> [NodeStatus.Group] {
+    private func groups(of nodes: [NodeID]) async -> [NodeReport.Replica] {
         await self.cluster.statuses(of: nodes).flatMap { $0?.groups ?? [] }
     }
 

@@ -161,8 +161,8 @@ extension ClusterFixture {
         while true {
             let status = try await self.holdfast(
                 ["status", "--admin", addresses.joined(separator: ",")])
-            let showsAll = addresses.allSatisfy { status.contains($0) }
-            if showsAll, status.contains("LEADER"), !status.contains("DEGRADED") { return }
+            let showsAll = status.contains("\(nodes) of \(nodes) nodes responding")
+            if showsAll, status.contains("HEALTHY") { return }
             guard self.environment.now < end else { throw TestError("timed out: \(status)") }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }

@@ -13,6 +13,6 @@ struct DocumentedMetrics {
                 return nil
             }
             return String(line[line.index(line.startIndex, offsetBy: 3)..<end])
-        }.sorted()
+        }.filter { $0.hasSuffix("_total") }.sorted()
     }
 }

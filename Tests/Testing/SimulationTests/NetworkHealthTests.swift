@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import FileClient
+import Health
 import IORuntime
 import MetaNode
 import Node
@@ -44,7 +45,7 @@ struct NetworkHealthTests {
             // The node's store doesn't make reads and writes wait for retransmissions either.
             #expect(after.count { $0 > .milliseconds(200) } <= after.count / 20)
             #expect(try testbed.electionsWon(by: lossy) == elections)
-            #expect(try await testbed.status().health.isDegraded)
+            #expect(try await testbed.status().isDegraded)
         }
     }
 
@@ -91,40 +92,37 @@ struct NetworkHealthTests {
     @Test func `status shows a broken link and a node that is cut off, until they heal`() throws {
         try Testbed().run { testbed in
             let network = testbed.simulator.network
-            func status(after seconds: Int) async throws -> StatusTable {
+            func problems(after seconds: Int) async throws -> [String] {
                 try await testbed.simulator.loop.sleep(for: .seconds(seconds))
-                return try await testbed.status()
+                return try await testbed.status().problems.flatMap(\.details)
             }
-            #expect(try await status(after: 3).health.problems == [])
+            let initial = try await problems(after: 3)
+            #expect(initial == [])
 
             network.partition([testbed[1]], from: [testbed[2]])
-            let cut = try await status(after: 4)
-            #expect(cut.health.problems == ["1 link broken"])
-            #expect(cut.lines.contains("WARNING: node 2 cannot reach node 3"))
+            #expect(try await problems(after: 4) == ["the link between nodes 2 and 3 is down"])
 
             network.heal()
             network.partition([testbed[4]], from: testbed.others(than: testbed[4]))
-            let isolated = try await status(after: 6)
-            #expect(isolated.health.problems == ["1 node unreachable", "4 links broken"])
-            #expect(!isolated.lines.contains { $0.contains("survives") })
+            #expect(try await problems(after: 6) == ["node 5 is down"])
 
             network.heal()
-            #expect(try await status(after: 6).health.problems == [])
+            #expect(try await problems(after: 6) == [])
         }
     }
 }
 
 extension Testbed {
     /// Queries all admin ports, as `holdfast status` does.
-    fileprivate func status() async throws -> StatusTable {
-        let addresses = try self.cluster.machines.indices.map {
+    func status() async throws -> ClusterStatus {
+        let addresses = try self.cluster.machines.indices.filter { self[$0].isRunning }.map {
             try self.node($0).identity.configuration.admin
         }
         let environment = self.cluster.clientMachine.environment
         let results = await self.cluster.run(on: self.cluster.clientMachine) {
-            await StatusClient(environment, loop: environment.loops[0]).query(addresses)
+            try? await StatusClient(environment, loop: environment.loops[0]).status(at: addresses)
         }
-        return StatusTable(try #require(results))
+        return try #require(results.flatMap { $0 })
     }
 
     fileprivate func electionsWon(by machine: SimulatedNode) throws -> UInt64 {

@@ -1,12 +1,14 @@
+import Health
+
 /// Formats the caches of edges and cache nodes, for `holdfast status` and `holdfast cache status`.
 package struct CacheTable: Sendable {
-    private let caches: [NodeStatus.Cache]
+    let caches: [ClusterStatus.Cache]
 
     /// Merges the nodes' views. A node's own numbers are the most recent ones, and a cache node is
     /// up if any edge has heard from it.
-    package init(_ results: [NodeStatusResult]) {
-        let views = results.compactMap(\.status).flatMap { status in
-            (status.caches ?? []).map {
+    package init(_ statuses: [ClusterStatus]) {
+        let views = statuses.flatMap { status in
+            status.caches.map {
                 (rank: $0.node == status.node ? 2 : $0.isUp ? 1 : 0, cache: $0)
             }
         }
@@ -25,7 +27,7 @@ package struct CacheTable: Sendable {
         return TextTable.lines([heads] + self.caches.map(Self.row))
     }
 
-    private static func row(_ cache: NodeStatus.Cache) -> [String] {
+    private static func row(_ cache: ClusterStatus.Cache) -> [String] {
         let used =
             TransferText.size(cache.diskUsedBytes) + " of "
             + TransferText.size(cache.diskLimitBytes)

@@ -47,7 +47,7 @@ struct Auditor: LeaderDuty {
     mutating func step() async throws(StoreError) -> Duration? {
         do throws(AuditError) {
             if let state = self.lead.state {
-                self.lead.reports.audited(self.lead.group, try await self.audit(state))
+                self.lead.reports.audited(try await self.audit(state))
             }
         } catch {
             if case .store(let failure) = error { throw failure }

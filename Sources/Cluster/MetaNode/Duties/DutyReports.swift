@@ -11,7 +11,8 @@ package final class DutyReports: Sendable {
     package let slotMoves: SlotMoveCounters
     package let audit: AuditCounters
     package let repair: RepairGauges
-    private let audits = Mutex<[GroupID: AuditResult]>([:])
+    private let deletionBacklog: Gauge
+    private let deletionBacklogs = Mutex<[GroupID: UInt64]>([:])
     private let repairs = Mutex<[GroupID: RepairProgress]>([:])
 
     init(_ registry: MetricsRegistry) {
@@ -19,11 +20,9 @@ package final class DutyReports: Sendable {
         self.slotMoves = SlotMoveCounters(registry)
         self.audit = AuditCounters(registry)
         self.repair = RepairGauges(registry)
-    }
-
-    /// This node's last audit of each group, sorted by group.
-    package var auditResults: [(group: GroupID, result: AuditResult)] {
-        self.audits.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+        self.deletionBacklog = registry.gauge(
+            "holdfast_deletion_pending_bytes",
+            help: "Disk space of chunks that await deletion, in the groups that this node leads.")
     }
 
     /// The repair progress of each group that this node leads, sorted by group.
@@ -31,11 +30,20 @@ package final class DutyReports: Sendable {
         self.repairs.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
-    func audited(_ group: GroupID, _ result: AuditResult) {
+    func repairs(of group: GroupID) -> RepairProgress? { self.repairs.withLock { $0[group] } }
+
+    /// Updates a group's share of the gauge. Pass `nil` when the leadership ends.
+    func noteDeletionBacklog(_ bytes: UInt64?, of group: GroupID) {
+        self.deletionBacklogs.withLock { backlogs in
+            backlogs[group] = bytes
+            self.deletionBacklog.set(Int64(clamping: backlogs.values.reduce(0, +)))
+        }
+    }
+
+    func audited(_ result: AuditResult) {
         self.audit.audits.add()
         self.audit.corrected.add(UInt64(result.corrected))
         self.audit.lost.add(UInt64(result.lost))
-        self.audits.withLock { $0[group] = result }
     }
 
     /// Updates a group's progress and the gauges. Pass `nil` when the leadership ends.

@@ -64,6 +64,7 @@ struct LeaderContext: Sendable {
     private static let duties: [any LeaderDuty.Type] = [
         Sweeper.self, Placer.self, Auditor.self, VersionExpiry.self, RowExpiry.self,
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
+        DeletionBacklog.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {

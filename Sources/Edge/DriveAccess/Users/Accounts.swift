@@ -195,11 +195,6 @@ package struct Accounts: Sendable {
         }
     }
 
-    /// Returns the state of the cluster.
-    package func overview(by deadline: Instant) async -> ClusterOverview {
-        await ClusterOverview.read(from: self.cluster, by: deadline)
-    }
-
     /// Permanently removes a user.
     ///
     /// - Parameter heir: The new owner of their drives, or `nil` to delete them with their

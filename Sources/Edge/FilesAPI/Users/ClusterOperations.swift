@@ -1,10 +1,10 @@
 import Catalog
-import ChunkProtocol
 import ClusterClient
 import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import Health
 import IORuntime
 import ObjectAccess
 import Placement
@@ -13,38 +13,43 @@ import Signing
 
 /// The read-only views of the cluster. Changes are made on the command line.
 enum ClusterOperations {
-    private static let timeout: Duration = .seconds(2)
+    private static let path = Array("/v1/cluster".utf8)
 
     static func get(_ request: FilesRequest) async throws(Refusal) {
         try UserOperations.requireAdministrator(request)
-        let overview = await request.accounts.overview(by: request.exchange.loop.now + Self.timeout)
-        let repairs = overview.repairs
+        let cluster = request.drives.objects.metadata.cluster
+        let status = await HealthMonitor(cluster).check()
+        let repairs = status.repairs
         await request.respond(
             .ok,
-            .object([
-                Member("nodes", .array(overview.nodes.map(Self.describe))),
-                Member(
-                    "caches",
-                    .array(request.drives.objects.metadata.cluster.caches.map(Self.describe))),
-                Member("copies", overview.copies.map { .size(UInt64($0)) } ?? .null),
-                Member(
-                    "tolerated_losses",
-                    overview.toleratedLosses.map { .size(UInt64($0)) } ?? .null),
-                Member(
-                    "repairs",
-                    .object([
-                        Member("missing_copies", .size(repairs.copiesPending)),
-                        Member("missing_bytes", .size(repairs.bytesPending)),
-                        Member("chunks_with_one_copy", .size(repairs.chunksWithOneCopy)),
-                        Member("chunks_without_copy", .size(repairs.chunksWithoutCopy)),
-                        Member("chunks_unchecked", .size(repairs.chunksUnplaced)),
-                        Member("copies_made", .size(overview.copiesMade)),
-                        Member(
-                            "missing_since",
-                            overview.underReplicatedSince.map { .text(ISOTime.text($0)) } ?? .null),
-                        Member("unreachable_groups", .size(UInt64(max(0, overview.silentGroups)))),
-                    ])),
-            ]))
+            [
+                "problems": .array(status.problems.map(Self.describe)),
+                "nodes": .array(status.nodes.map(Self.describe)),
+                "caches": .array(cluster.caches.map(Self.describe)),
+                "copies": status.copies.map { .integer($0) } ?? .null,
+                "tolerated_losses": status.toleratedLosses.map { .integer($0) } ?? .null,
+                "backup_age_seconds": status.backup.map { .integer($0.ageSeconds) } ?? .null,
+                "repairs": [
+                    "missing_copies": .size(repairs.copiesPending),
+                    "missing_bytes": .size(repairs.bytesPending),
+                    "chunks_with_one_copy": .size(repairs.chunksWithOneCopy),
+                    "chunks_without_copy": .size(repairs.chunksWithoutCopy),
+                    "uncounted_groups": .integer(status.uncountedGroups.count),
+                ],
+            ])
+    }
+
+    /// Names the reason if `GET /v1/cluster` is unavailable for lack of a quorum. Nobody can be
+    /// authenticated then, so it says no more than `/readyz` tells anyone.
+    static func explain(_ refusal: Refusal, of head: RequestHead, in cluster: ClusterClient)
+        -> Refusal
+    {
+        guard refusal.status == .unavailable, head.path.elementsEqual(Self.path),
+            HealthMonitor(cluster).latest?.problems.contains(where: { $0.check == .noQuorum })
+                == true
+        else { return refusal }
+        let check = HealthCheck.noQuorum
+        return Refusal(.unavailable, code: "no-quorum", "\(check.summary). \(check.advice)")
     }
 
     /// Lists the edges and cache nodes for any user, and names the caller's own cache node.
@@ -95,21 +100,27 @@ enum ClusterOperations {
         ])
     }
 
-    private static func describe(_ node: ClusterOverview.Node) -> JSONValue {
-        let disk = node.store.map { store in
-            JSONValue.object([
-                Member("size", .size(store.diskBytes)), Member("free", .size(store.freeBytes)),
-                Member("chunk_bytes", .size(store.sealedBytes)),
-                Member("chunks", .size(store.chunks)),
-            ])
+    private static func describe(_ problem: HealthProblem) -> JSONValue {
+        let check = problem.check
+        return [
+            "check": .text(check.rawValue), "severity": .text(check.severity.rawValue),
+            "summary": .text(check.summary), "advice": .text(check.advice),
+            "details": .array(problem.details.map { .text($0) }),
+        ]
+    }
+
+    private static func describe(_ node: ClusterStatus.Member) -> JSONValue {
+        let disk = node.report?.store.map { store -> JSONValue in
+            [
+                "size": .size(store.capacityBytes), "free": .size(store.usableBytes),
+                "chunk_bytes": .size(store.usedBytes), "chunks": .size(store.chunks),
+            ]
         }
-        return .object([
-            Member("id", .size(UInt64(node.id.rawValue))), Member("zone", .text(node.zone)),
-            Member("address", .text(node.address)),
-            Member("roles", .array(node.roles.names.sorted().map { .text($0) })),
-            Member("draining", .bool(node.isDraining)),
-            Member("reachable", .bool(node.isReachable)),
-            Member("disk", disk ?? .null),
-        ])
+        return [
+            "id": .integer(node.id), "zone": .text(node.zone), "address": .text(node.address),
+            "roles": .array(node.roles.sorted().map { .text($0) }),
+            "draining": .bool(node.isDraining), "reachable": .bool(node.isResponding),
+            "stale_seconds": node.staleSeconds.map { .integer($0) } ?? .null, "disk": disk ?? .null,
+        ]
     }
 }

@@ -1,6 +1,5 @@
-// The cluster view for administrators: nodes, fault tolerance, repairs and caches.
+// The cluster view for administrators: failing health checks, nodes, fault tolerance, repairs and caches.
 
-import {cluster} from "../api/cluster.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {tabs} from "../components/tabs.js";
@@ -8,20 +7,20 @@ import {toast} from "../components/toasts.js";
 import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 
-const pollIntervalMilliseconds = 5_000;
-/** A request to a node that hangs must not leave an old state on the screen for long. */
-const timeoutMilliseconds = 8_000;
-
 export class ClusterView {
     element;
+    /** The view is needed most when the change feed can't connect. */
+    awaitsFeed = true;
     #health = element("section", {class: "card health"});
     #grid;
-    #timer = null;
+    #watch;
     /** The most replicas that were missing since the view opened, as the total for the progress bar. */
     #peakMissing = 0;
     #lifetime = new AbortController();
 
-    constructor() {
+    constructor({cluster}) {
+        this.#watch = cluster;
+        cluster.addEventListener("change", () => this.#show(), {signal: this.#lifetime.signal});
         this.#grid = new Grid({
             label: "Nodes",
             columns: [
@@ -29,7 +28,7 @@ export class ClusterView {
                     element("span", {}, `${node.name} · ${node.zone}`),
                     element("small", {}, [stateOf(node), describeDisk(node)].filter(Boolean).join(" · ")))},
                 {key: "state", title: "Status", cell: node => element("span",
-                    {class: node.reachable ? null : "problem"}, stateOf(node))},
+                    {class: node.reachable && !node.isStale ? null : "problem"}, stateOf(node))},
                 {key: "role", title: "Roles", cell: node => element("span", {}, node.roles.join(", "))},
                 {key: "disk", title: "Disk", cell: diskCell},
                 {key: "cache", title: "Cache", cell: cacheCell},
@@ -42,51 +41,35 @@ export class ClusterView {
             element("header", {class: "top"}, tabs("cluster")), this.#health, this.#grid.element);
     }
 
-    async open() {
-        clearTimeout(this.#timer);
-        const {signal} = this.#lifetime;
-        try {
-            if (!document.hidden) this.#show(await cluster({signal, timeoutMilliseconds}));
-        } catch (error) {
-            if (!error.isTransient) throw error;
-            this.#showUnknown();
-        } finally {
-            if (!signal.aborted) this.#timer = setTimeout(() => this.open().catch(() => {}), pollIntervalMilliseconds);
-        }
+    open() {
+        this.#show();
     }
 
     close() {
         this.#lifetime.abort();
-        clearTimeout(this.#timer);
     }
 
-    #show(state) {
-        this.#health.replaceChildren(...this.#describe(state));
+    #show() {
+        const {state, updated, isStale, problems} = this.#watch;
+        const summary = isStale ? describeStaleness(updated) : state ? this.#describe(state) : [];
+        this.#health.replaceChildren(...summary, ...problems.map(describeProblem));
+        if (!state) return;
         const cacheNodes = state.caches.filter(({site}) => site)
             .map(({id, zone, up, site}) => ({id, zone, roles: ["cache"], reachable: up, address: site.url, site}));
         this.#grid.show([...state.nodes, ...cacheNodes].map(node => ({
             ...node, id: `${node.id}`, name: `Node ${node.id}`, cache: state.caches.find(({id}) => id === node.id),
+            isStale,
         })));
     }
 
-    #showUnknown() {
-        this.#health.replaceChildren(element("h2", {}, "The cluster isn’t responding"),
-            element("p", {class: "problem"}, "Run “holdfast status” to see which nodes are down."));
-        this.#grid.show([]);
-    }
-
-    #describe({nodes, copies, tolerated_losses: losses, repairs}) {
+    #describe({nodes, copies, tolerated_losses: losses, repairs, backup_age_seconds: backupAge}) {
         const missing = Number(repairs.missing_copies);
         const lost = Number(repairs.chunks_without_copy);
         this.#peakMissing = missing === 0 ? 0 : Math.max(this.#peakMissing, missing);
-        const isKnown = repairs.unreachable_groups === 0;
+        const isKnown = repairs.uncounted_groups === 0;
         const down = nodes.filter(({reachable}) => !reachable).length;
         const parts = [element("h2", {}, describeTolerance(nodes, losses, repairs)),
             element("p", {class: "hint"}, copies === null ? "" : describeCopies(copies, down))];
-        if (lost > 0) {
-            parts.push(element("p", {class: "problem"},
-                `${format.count(lost, "chunk")} unavailable: every replica is on a node that is down.`));
-        }
         if (missing > 0) {
             const repaired = this.#peakMissing - missing;
             parts.push(element("p", {}, `${format.count(missing, "replica")} missing `
@@ -98,11 +81,22 @@ export class ClusterView {
         } else if (isKnown && lost === 0) {
             parts.push(element("p", {class: "healthy"}, icon("check"), "All data is fully replicated."));
         }
-        if (!isKnown) {
-            parts.push(element("p", {class: "problem"}, "Some metadata is unreachable, so more may be missing."));
-        }
+        if (!isKnown) parts.push(element("p", {}, "Some replicas haven’t been counted yet, so more may be missing."));
+        parts.push(element("p", {class: "hint"}, backupAge === null ? "No backup has been made yet."
+            : `Last backup: ${format.fullDate(new Date(Date.now() - backupAge * 1000).toISOString())}`));
         return parts;
     }
+}
+
+function describeStaleness(updated) {
+    const age = updated && format.duration((Date.now() - updated) / 1000);
+    return [element("h2", {}, "The cluster’s state is unknown"),
+        element("p", {class: "hint"}, updated ? `The figures below are out of date. Last update: ${age} ago.` : "")];
+}
+
+function describeProblem({summary, details, advice}) {
+    const text = details.length > 0 ? `: ${details.join("; ")}` : "";
+    return element("p", {}, element("strong", {class: "problem"}, summary), `${text}. ${advice}`);
 }
 
 function describeCopies(copies, down) {
@@ -131,8 +125,10 @@ function lossesLeftByCopies(repairs) {
     return Number(repairs.missing_copies) > 0 ? 1 : Infinity;
 }
 
-function stateOf({reachable, draining}) {
+function stateOf({reachable, draining, isStale, stale_seconds: age}) {
+    if (isStale) return "Unknown";
     if (!reachable) return "Unreachable";
+    if (age) return "Not responding";
     return draining ? "Draining" : "Healthy";
 }
 
@@ -165,7 +161,8 @@ function diskCell(node) {
     const used = Number(size) - Number(free);
     return element("div", {class: "disk", title: `${format.size(node.disk.chunk_bytes)} of files`},
         element("meter", {min: 0, max: size, value: used, high: size * 0.9, "aria-label": `Disk of ${node.name}`}),
-        element("small", {}, `${format.size(free)} of ${format.size(size)} free`));
+        element("small", {}, `${format.size(free)} of ${format.size(size)} free`),
+        node.stale_seconds ? element("small", {}, `as of ${format.duration(node.stale_seconds)} ago`) : null);
 }
 
 /** Nodes are managed only from the command line, which needs the directory from `holdfast init`. */

@@ -1,9 +1,11 @@
 // The layout around all views: navigation, storage usage and the upload panel.
 
 import {ChangeFeed} from "../api/changes.js";
+import {ClusterWatch} from "../api/cluster.js";
 import {discoverEdges} from "../api/edges.js";
 import {Notifications} from "../api/notifications.js";
 import {currentUser} from "../api/session.js";
+import {healthBanner} from "../components/health-banner.js";
 import {showOfflineToast} from "../components/offline-toast.js";
 import {showError} from "../components/toasts.js";
 import {element, icon} from "../core/dom.js";
@@ -33,10 +35,10 @@ import {UsersView} from "./users.js";
 /**
  * All views. The first is the default. Those without an icon appear under the `section` of another.
  *
- * A view is constructed with `{user, feed, notifications, uploader, refresh}`. It has an `element`, `open(names)`,
- * which receives the rest of the route, and `close()`. `open` is called once the feed is ready, unless the view sets
- * `awaitsFeed`, and again after `refresh()`. The optional `fail(error)` handles errors of `open`, and the optional
- * `showUsage(drive)` receives changes of the storage usage.
+ * A view is constructed with `{user, feed, notifications, uploader, refresh, cluster}`. It has an `element`,
+ * `open(names)`, which receives the rest of the route, and `close()`. `open` is called once the feed is ready, unless
+ * the view sets `awaitsFeed`, and again after `refresh()`. The optional `fail(error)` handles errors of `open`, and the
+ * optional `showUsage(drive)` receives changes of the storage usage.
  */
 const views = [
     {name: "files", title: "Files", icon: "folder", View: FilesView},
@@ -80,7 +82,8 @@ export class Shell {
         const feed = new ChangeFeed(user, notifications);
         const refresh = () => this.showRoute();
         const uploader = new Uploader(this.#queue);
-        this.#context = {user, feed, notifications, uploader, refresh};
+        this.#context = {user, feed, notifications, uploader, refresh, cluster: new ClusterWatch()};
+        this.#main.append(healthBanner(this.#context.cluster));
         const {signal} = this.#lifetime;
         this.#panel = new UploadPanel(this.#queue, uploader, signal);
         this.element = element("div", {class: "shell"}, this.#createSidebar(), this.#main, this.#panel.element);
@@ -94,6 +97,7 @@ export class Shell {
     async start() {
         if (this.#queue.isSuspended) this.#queue.reopen();
         this.#context.feed.start();
+        if (this.#context.user.administrator) this.#context.cluster.run(this.#lifetime.signal);
         await this.showRoute();
         if (this.#lifetime.signal.aborted) return;
         unsentGroups(this.#queue.username).then(groups => this.#panel.showUnsent(groups), showError);
@@ -149,8 +153,9 @@ export class Shell {
 
     #enter(entry) {
         this.#current?.view.close();
+        this.#current?.view.element.remove();
         this.#current = {entry, view: new entry.View(this.#context)};
-        this.#main.replaceChildren(this.#current.view.element);
+        this.#main.append(this.#current.view.element);
         setTitle(entry.title);
     }
 

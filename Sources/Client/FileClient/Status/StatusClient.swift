@@ -1,0 +1,121 @@
+import Formats
+import HTTPSyntax
+import HTTPTransport
+import Health
+import IORuntime
+import Primitives
+
+/// The reason why a node's status is unavailable.
+package enum NodeStatusError: Error, Equatable, Sendable, CustomStringConvertible {
+    case unreachable
+    case noAnswer
+    case refused(status: UInt16)
+    case malformed
+    /// The node is a cache node, which knows nothing about the cluster.
+    case cacheNode
+
+    package var description: String {
+        switch self {
+        case .unreachable: "unreachable"
+        case .noAnswer: "not responding"
+        case .refused(let status): "HTTP \(status)"
+        case .malformed: "invalid status response"
+        case .cacheNode: "it is a cache node; see holdfast cache status"
+        }
+    }
+}
+
+/// Queries the admin ports of nodes for their status. It must be used from a single event loop.
+package struct StatusClient: Sendable {
+    private let loop: any EventLoop
+    private let http: HTTPClient
+
+    /// The timeout per node.
+    package static let timeout: Duration = .seconds(3)
+    package static let maxResponseBytes = 4 << 20
+
+    package init(_ environment: any Environment, loop: any EventLoop) {
+        self.loop = loop
+        self.http = HTTPClient(environment, loop: loop)
+    }
+
+    /// Asks each node about itself, and returns the results in the order of `addresses`.
+    package func reports(at addresses: [SocketAddress]) async -> [Result<
+        NodeReport, NodeStatusError
+    >] {
+        await self.get("/status", at: addresses)
+    }
+
+    /// Asks each node about the cluster, and returns the results in the order of `addresses`.
+    package func views(at addresses: [SocketAddress]) async -> [Result<
+        ClusterStatus, NodeStatusError
+    >] {
+        await self.get("/status/cluster", at: addresses)
+    }
+
+    /// Returns the view of the node that reaches the most others, with the caches that any knows.
+    ///
+    /// - Throws: The first node's error if none answers. A cache node's answer doesn't count.
+    package func status(at addresses: [SocketAddress]) async throws(NodeStatusError)
+        -> ClusterStatus
+    {
+        let results = await self.views(at: addresses)
+        let views = results.compactMap { try? $0.get() }
+        let members = views.filter { !$0.nodes.isEmpty }
+        guard var best = members.max(by: { $0.reports.count < $1.reports.count }) else {
+            for result in results { _ = try result.get() }
+            throw .cacheNode
+        }
+        best.caches = CacheTable(views).caches
+        return best
+    }
+
+    private func get<Value: Decodable & Sendable>(
+        _ path: String, at addresses: [SocketAddress]
+    ) async -> [Result<Value, NodeStatusError>] {
+        await withTaskGroup(of: (Int, Result<Value, NodeStatusError>).self) { group in
+            for (index, address) in addresses.enumerated() {
+                group.addTask {
+                    do throws(NodeStatusError) {
+                        let body = try await self.send(.get, path, to: address)
+                        let value = JSONValue(body)?.decode(as: Value.self)
+                        return (index, value.map { .success($0) } ?? .failure(.malformed))
+                    } catch { return (index, .failure(error)) }
+                }
+            }
+            var answers: [(Int, Result<Value, NodeStatusError>)] = []
+            for await answer in group { answers.append(answer) }
+            return answers.sorted { $0.0 < $1.0 }.map(\.1)
+        }
+    }
+
+    /// Empties the memory and disk tiers of a node on this machine.
+    package func purgeCache(at address: SocketAddress) async throws(NodeStatusError) {
+        _ = try await self.send(.delete, "/cache", to: address)
+    }
+
+    private func send(
+        _ method: Method, _ path: String, to address: SocketAddress
+    ) async throws(NodeStatusError) -> [UInt8] {
+        let request: OutgoingRequest
+        do throws(HeaderError) {
+            request = try OutgoingRequest(method, target: path, host: address.description)
+        } catch { throw .unreachable }
+        let body: [UInt8]
+        let status: Status
+        do throws(HTTPClientError) {
+            let response = try await self.http.send(
+                request, to: HTTPEndpoint(address), deadline: self.loop.now + Self.timeout)
+            status = response.head.status
+            body = try await response.collect(limit: Self.maxResponseBytes)
+        } catch .connection(.refused), .connection(.unreachable), .connection(.unknownHost) {
+            throw .unreachable
+        } catch .responseRefused, .responseTooLarge {
+            throw .malformed
+        } catch {
+            throw .noAnswer
+        }
+        guard status.isSuccess else { throw .refused(status: status.rawValue) }
+        return body
+    }
+}

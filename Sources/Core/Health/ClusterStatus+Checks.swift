@@ -1,0 +1,144 @@
+/// The condition of each `HealthCheck`.
+extension ClusterStatus {
+    /// A store is nearly full with less usable space than this, and than a tenth of its disk.
+    private static let lowSpaceBytes: UInt64 = 10 << 30
+    /// The offset beyond which a node no longer leads.
+    private static let maxClockOffsetMilliseconds: UInt64 = 500
+    /// A certificate is expiring with less time left than this, and than a quarter of its lifetime.
+    /// Those that renew themselves do so earlier.
+    private static let expiryWarningSeconds: UInt64 = 30 * 86_400
+
+    var failingChecks: [HealthProblem] {
+        HealthCheck.allCases.map { HealthProblem($0, self.details(of: $0)) }
+            .filter { !$0.details.isEmpty }
+    }
+
+    private func details(of check: HealthCheck) -> [String] {
+        switch check {
+        case .noQuorum: self.groupsWithoutQuorum
+        case .dataLost: self.unreadableData
+        case .nodeDown:
+            self.nodes.filter { $0.state == .down || $0.state == .joining }
+                .map { "node \($0.id) is \($0.state == .down ? "down" : "still joining")" }
+        case .linkBroken: self.brokenLinks
+        case .nearlyFull: self.onEachNode(Self.fullDisks)
+        case .copiesMissing: self.missingCopies
+        case .replicaDamaged: self.onEachNode { $0.groups.compactMap(Self.damage) }
+        case .clockSkew: self.onEachNode(Self.clockSkew)
+        case .certificateExpiring: self.onEachNode { $0.certificates.compactMap(Self.expiry) }
+        case .scrubErrors:
+            self.onEachNode { report in
+                let count = report.store?.badChunks ?? 0
+                return count == 0 ? [] : ["found \(Self.counted(count, "corrupt chunk"))"]
+            }
+        case .backupTooOld:
+            self.backup.flatMap { backup in
+                backup.ageSeconds > backup.maxAgeSeconds
+                    ? ["it was made \(Self.span(backup.ageSeconds)) ago"] : nil
+            } ?? []
+        }
+    }
+
+    private func onEachNode(_ findings: (NodeReport) -> [String]) -> [String] {
+        self.reports.flatMap { report in findings(report).map { "node \(report.node) \($0)" } }
+    }
+
+    private var groupsWithoutQuorum: [String] {
+        let groups = self.groups.filter { !$0.hasQuorum }.map { "\($0.id)" }
+        guard !groups.isEmpty else { return [] }
+        return [
+            "no leader in group\(groups.count == 1 ? "" : "s") " + groups.joined(separator: ", ")
+        ]
+    }
+
+    private var unreadableData: [String] {
+        var details: [String] = []
+        let lost = self.repairs.chunksWithoutCopy
+        if lost > 0 { details.append("no intact copy is known of \(Self.counted(lost, "chunk"))") }
+        let down = self.nodes.count {
+            $0.state == .down && $0.report?.store?.chunks != 0 && $0.roles.contains("store")
+        }
+        // Without a quorum, it may be this node that is cut off.
+        if let copies = self.copies, down >= copies, self.groups.allSatisfy(\.hasQuorum) {
+            details.append("all copies of some chunks may be on the stores that are down")
+        }
+        return details
+    }
+
+    /// Links to nodes that are down are left out, because those nodes are reported instead.
+    private var brokenLinks: [String] {
+        let running = self.nodes.filter { $0.state != .down }.map(\.id)
+        let unreachable = self.nodes.filter { $0.state == .unreachable }.map(\.id)
+        let own = unreachable.map { (self.node, NodeReport.Link(node: $0, state: .down)) }
+        let reported = self.reports.flatMap { report in report.links.map { (report.node, $0) } }
+        var pairs: Set<[UInt32]> = []
+        return (own + reported).compactMap { node, link in
+            let pair = [node, link.node].sorted()
+            guard link.state != .up, running.contains(link.node), pairs.insert(pair).inserted
+            else { return nil }
+            return "the link between nodes \(pair[0]) and \(pair[1]) is \(link.state)"
+        }
+    }
+
+    private var missingCopies: [String] {
+        let repairs = self.repairs
+        guard repairs.copiesPending > 0 else { return [] }
+        let single = repairs.chunksWithOneCopy
+        return ["repair has yet to create " + Self.counted(repairs.copiesPending, "copy", "copies")]
+            + (single == 0 ? [] : ["only one copy is left of \(Self.counted(single, "chunk"))"])
+    }
+
+    private static func fullDisks(_ report: NodeReport) -> [String] {
+        var details: [String] = []
+        if let store = report.store {
+            if store.isFull {
+                details.append("is full, and refuses uploads")
+            } else if store.usableBytes < min(store.capacityBytes / 10, Self.lowSpaceBytes) {
+                details.append("has \(store.usableBytes / 1_000_000) MB left for uploads")
+            }
+        }
+        if let disk = report.disk, disk.isFull {
+            details.append(
+                "refuses writes until \(disk.missingBytes / 1_000_000 + 1) MB of its metadata "
+                    + "disk are freed")
+        }
+        return details
+    }
+
+    private static func damage(_ replica: NodeReport.Replica) -> String? {
+        let group = "group \(replica.group)"
+        if replica.isRecovering { return "is recovering lost entries of the log of \(group)" }
+        if replica.isFenced { return "contradicts the majority of \(group)" }
+        return replica.differsFrom.first.map { "differs from node \($0) in \(group)" }
+    }
+
+    private static func clockSkew(_ report: NodeReport) -> [String] {
+        guard let offset = report.clockOffsetMilliseconds,
+            offset.magnitude > Self.maxClockOffsetMilliseconds
+        else { return [] }
+        return ["is \(offset.magnitude) ms \(offset > 0 ? "ahead" : "behind")"]
+    }
+
+    private static func expiry(_ certificate: NodeReport.Certificate) -> String? {
+        let left = certificate.secondsLeft
+        guard left <= min(certificate.lifetimeSeconds / 4, Self.expiryWarningSeconds) else {
+            return nil
+        }
+        return left == 0
+            ? "has an expired \(certificate.name) certificate"
+            : "has \(Self.span(left)) left on its \(certificate.name) certificate"
+    }
+
+    private static func span(_ seconds: UInt64) -> String {
+        switch seconds {
+        case ..<120: Self.counted(seconds, "second")
+        case ..<7_200: "\(seconds / 60) minutes"
+        case ..<259_200: "\(seconds / 3_600) hours"
+        default: "\(seconds / 86_400) days"
+        }
+    }
+
+    private static func counted(_ count: UInt64, _ noun: String, _ nouns: String? = nil) -> String {
+        "\(count) \(count == 1 ? noun : nouns ?? noun + "s")"
+    }
+}

@@ -1,0 +1,64 @@
+/// Decides `holdfast node ok-to-stop`. Only nodes that answered the latest round count, so a node
+/// that was stopped a moment ago doesn't.
+extension ClusterStatus {
+    /// How many entries a voter may be behind its leader, and still stand in for another.
+    private static let maxLagEntries: UInt64 = 1_000
+
+    /// Returns what would or might become unavailable if a node stopped now.
+    package func reasonsNotToStop(_ node: UInt32) -> [String] {
+        let roles = self.nodes.first { $0.id == node }?.roles ?? []
+        let remaining = self.nodes.filter {
+            $0.id != node && $0.state == .up && $0.staleSeconds == nil
+        }
+        var reasons = self.groups.compactMap { self.riskToQuorum(of: $0, node, remaining) }
+        if roles.contains("store") {
+            reasons += self.risksToChunks(remaining)
+        }
+        if roles.contains("edge"),
+            !remaining.contains(where: { $0.roles.contains("edge") })
+        {
+            reasons.append("no edge would be left to serve clients")
+        }
+        return reasons
+    }
+
+    private func riskToQuorum(of group: Group, _ node: UInt32, _ remaining: [Member]) -> String? {
+        guard let leader = self.leaderReplica(of: group) else {
+            return "group \(group.id) has no leader that responds"
+        }
+        guard !leader.isReconfiguring else { return "group \(group.id) is changing its voters" }
+        guard group.voters.contains(node) else { return nil }
+        let able = remaining.count { member in
+            guard group.voters.contains(member.id),
+                let replica = member.report?.replica(of: group.id)
+            else { return false }
+            return replica.leader == group.leader && !replica.isRecovering && !replica.isFenced
+                && leader.commit - min(leader.commit, replica.commit) <= Self.maxLagEntries
+        }
+        return able >= group.majority
+            ? nil
+            : "group \(group.id) would have \(able) of \(group.voters.count) voters, "
+                + "and needs \(group.majority)"
+    }
+
+    private func risksToChunks(_ remaining: [Member]) -> [String] {
+        let repairs = self.repairs
+        guard let copies = self.copies, self.uncountedGroups.isEmpty, !repairs.isCounting else {
+            return ["the copies of chunks are still being counted"]
+        }
+        var reasons: [String] = []
+        let stores = remaining.filter { $0.roles.contains("store") }
+        let writable = stores.count { !$0.isDraining && $0.report?.store?.isFull == false }
+        if writable < copies {
+            reasons.append(
+                "uploads need \(copies) of the stores, and \(writable) would accept them")
+        }
+        // The ledgers don't say where the copies are, so assume the worst.
+        let fewestCopies =
+            repairs.chunksWithOneCopy > 0 ? 1 : repairs.copiesPending > 0 ? min(2, copies) : copies
+        if self.nodes.count(where: { $0.roles.contains("store") }) - stores.count >= fewestCopies {
+            reasons.append("some chunks might have no copy on a running store")
+        }
+        return reasons
+    }
+}

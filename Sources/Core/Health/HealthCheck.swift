@@ -1,0 +1,81 @@
+// Health decides what is wrong with a cluster. It does no I/O, and needs no quorum.
+//
+// Start with `HealthCheck`, the table of named checks. Every node describes itself in a
+// `NodeReport`, and keeps its peers' reports in a `ReportTable`. From those it derives a
+// `ClusterStatus`, which `holdfast status`, the log, the metrics and the web app all show.
+
+/// A named condition that needs an operator's attention. Each has a section of that name in
+/// `ops/guide/runbooks.md`, and an alert rule.
+package enum HealthCheck: String, CaseIterable, Codable, Sendable {
+    case noQuorum = "no_quorum"
+    case dataLost = "data_lost"
+    case nodeDown = "node_down"
+    case linkBroken = "link_broken"
+    case nearlyFull = "nearly_full"
+    case copiesMissing = "copies_missing"
+    case replicaDamaged = "replica_damaged"
+    case clockSkew = "clock_skew"
+    case certificateExpiring = "certificate_expiring"
+    case scrubErrors = "scrub_errors"
+    case backupTooOld = "backup_too_old"
+
+    package enum Severity: String, Codable, Sendable {
+        /// The cluster has lost some of its margin.
+        case warning
+        /// Some data is unavailable.
+        case error
+    }
+
+    package var severity: Severity { self == .noQuorum || self == .dataLost ? .error : .warning }
+
+    /// What is wrong, as a headline.
+    package var summary: String {
+        switch self {
+        case .noQuorum: "The cluster has no quorum"
+        case .dataLost: "Some data is unreadable"
+        case .nodeDown: "A node is down"
+        case .linkBroken: "A link between nodes is broken"
+        case .nearlyFull: "A disk is nearly full"
+        case .copiesMissing: "Some copies are missing"
+        case .replicaDamaged: "A metadata replica is damaged"
+        case .clockSkew: "A clock is wrong"
+        case .certificateExpiring: "A certificate is expiring"
+        case .scrubErrors: "A scrub found corrupt chunks"
+        case .backupTooOld: "The last backup is too old"
+        }
+    }
+
+    /// What the operator should do first.
+    package var advice: String {
+        switch self {
+        case .noQuorum: "Start or reconnect the nodes that are down. Don't delete their data."
+        case .dataLost: "Start the stores that are down. If there are none, restore a backup."
+        case .nodeDown: "Start the node. If it is gone, run: holdfast node remove ID --lost"
+        case .linkBroken: "Check the network and the firewalls between these nodes."
+        case .nearlyFull: "Enlarge the disk, add a node, or delete files and empty the trash."
+        case .copiesMissing: "Repair is automatic. It needs enough running stores with free space."
+        case .replicaDamaged: "Keep all other nodes running while it recovers, and check its disk."
+        case .clockSkew: "Fix the node's time synchronization (NTP)."
+        case .certificateExpiring: "See the node's log for why it wasn't renewed, or replace it."
+        case .scrubErrors: "Check the node's disk. A clean run of holdfast scrub clears this."
+        case .backupTooOld: "Run holdfast backup create, and fix any error that it reports."
+        }
+    }
+
+    /// The section of the operator's guide with the details.
+    package var runbook: String { "runbooks.md#\(self.rawValue)" }
+}
+
+/// A check that fails, and where.
+package struct HealthProblem: Codable, Equatable, Sendable {
+    package let check: HealthCheck
+    package let severity: HealthCheck.Severity
+    /// One phrase for each affected node, link or group.
+    package let details: [String]
+
+    package init(_ check: HealthCheck, _ details: [String]) {
+        self.check = check
+        self.severity = check.severity
+        self.details = details
+    }
+}

@@ -1,0 +1,149 @@
+/// What a node says about itself, to its peers and as JSON at `/status`.
+package struct NodeReport: Codable, Equatable, Sendable {
+    package var node: UInt32
+    package var version: String
+    /// Whether the node has joined the cluster since it started.
+    package var ready: Bool
+    /// The links to the peers that the node has dialed.
+    package var links: [Link] = []
+    package var groups: [Replica] = []
+    package var store: Store?
+    /// The state of the metadata disk, or `nil` without the meta role.
+    package var disk: Disk?
+    /// The state of the master keys, or `nil` without the meta role.
+    package var masterKeys: MasterKeys?
+    /// How far the clock is ahead of the voters' median, or `nil` if too few clocks are known.
+    package var clockOffsetMilliseconds: Int64?
+    package var certificates: [Certificate] = []
+
+    package init(node: UInt32, version: String, ready: Bool) {
+        self.node = node
+        self.version = version
+        self.ready = ready
+    }
+
+    package struct Link: Codable, Equatable, Sendable {
+        package enum State: String, CaseIterable, Codable, Sendable {
+            case up
+            /// Heartbeats stall repeatedly. Only links between meta nodes carry them.
+            case lossy
+            /// The connection was lost or could not be established, and is being redialed.
+            case down
+        }
+
+        package let node: UInt32
+        package let state: State
+
+        package init(node: UInt32, state: State) {
+            self.node = node
+            self.state = state
+        }
+    }
+
+    /// The node's replica of a Raft group.
+    package struct Replica: Codable, Equatable, Sendable {
+        package let group: UInt32
+        package var term: UInt64 = 0
+        /// The leader that this replica knows, which may be its own node.
+        package var leader: UInt32?
+        package var voters: [UInt32] = []
+        /// Whether the group's voters are being changed.
+        package var isReconfiguring = false
+        package var applied: UInt64 = 0
+        package var commit: UInt64 = 0
+        /// Whether the log has lost entries that it has yet to get back from a leader.
+        package var isRecovering = false
+        /// Whether the state contradicts the majority's.
+        package var isFenced = false
+        /// The nodes whose state differs from this one's.
+        package var differsFrom: [UInt32] = []
+        /// The group's pending copies, once this replica has counted them as its leader.
+        package var repairs: Repairs?
+
+        package init(group: UInt32) { self.group = group }
+    }
+
+    /// The copies that stores have yet to create.
+    package struct Repairs: Codable, Equatable, Sendable {
+        /// Whether some chunks haven't been checked yet, so that the counts are lower bounds.
+        package var isCounting = false
+        package var copiesPending: UInt64 = 0
+        package var bytesPending: UInt64 = 0
+        package var chunksWithOneCopy: UInt64 = 0
+        package var chunksWithoutCopy: UInt64 = 0
+        /// The time to create them at the recent rate, or `nil` if that is unknown.
+        package var secondsLeft: UInt64?
+
+        package init() {}
+
+        /// Adds another group's counts. Groups repair in parallel, so the slowest sets the time.
+        mutating func add(_ other: Repairs) {
+            self.isCounting = self.isCounting || other.isCounting
+            self.copiesPending &+= other.copiesPending
+            self.bytesPending &+= other.bytesPending
+            self.chunksWithOneCopy &+= other.chunksWithOneCopy
+            self.chunksWithoutCopy &+= other.chunksWithoutCopy
+            self.secondsLeft = [self.secondsLeft, other.secondsLeft].compactMap { $0 }.max()
+        }
+    }
+
+    package struct Store: Codable, Equatable, Sendable {
+        package var chunks: UInt64 = 0
+        package var usedBytes: UInt64 = 0
+        /// The free space that chunks may use, which excludes the reserve.
+        package var usableBytes: UInt64 = 0
+        /// The size of the disk, including space used by others.
+        package var capacityBytes: UInt64 = 0
+        /// Whether a chunk of the largest size would be refused.
+        package var isFull = false
+        /// The corrupt chunks that the running and the last scrub have found.
+        package var badChunks: UInt64 = 0
+
+        package init() {}
+    }
+
+    package struct Disk: Codable, Equatable, Sendable {
+        /// Whether the node refuses commands that need space.
+        package let isFull: Bool
+        /// The space to free before it accepts them again.
+        package let missingBytes: UInt64
+
+        package init(isFull: Bool, missingBytes: UInt64) {
+            self.isFull = isFull
+            self.missingBytes = missingBytes
+        }
+    }
+
+    /// The IDs of master keys, which reveal nothing about the keys.
+    package struct MasterKeys: Codable, Equatable, Sendable {
+        /// The keys in the node's memory, oldest first.
+        package var held: [String] = []
+        /// The key that wraps new secrets, or `nil` before the cluster is initialized.
+        package var active: String?
+        /// The keys that were replaced, but may still be needed.
+        package var former: [String] = []
+        /// The keys that are no longer needed.
+        package var retired: [String] = []
+        /// The secrets in the node's replicas that are still wrapped by older keys.
+        package var secretsWaiting: UInt64 = 0
+
+        package init() {}
+    }
+
+    package struct Certificate: Codable, Equatable, Sendable {
+        /// One of `node`, `https`, `intermediate` and `root`.
+        package let name: String
+        /// The time until it expires by the node's clock, which is 0 afterwards.
+        package let secondsLeft: UInt64
+        package let lifetimeSeconds: UInt64
+
+        package init(name: String, secondsLeft: UInt64, lifetimeSeconds: UInt64) {
+            self.name = name
+            self.secondsLeft = secondsLeft
+            self.lifetimeSeconds = lifetimeSeconds
+        }
+    }
+
+    /// Returns the node's replica of a group, if it has one.
+    package func replica(of group: UInt32) -> Replica? { self.groups.first { $0.group == group } }
+}

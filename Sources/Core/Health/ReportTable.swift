@@ -1,0 +1,90 @@
+import Primitives
+
+/// The last report of each node, from which it derives the cluster's status.
+package struct ReportTable: Sendable {
+    /// How often a node asks the others for their reports.
+    package static let period: Duration = .seconds(2)
+    /// How long it waits for them.
+    package static let timeout: Duration = .milliseconds(1_500)
+    /// How long a node may be silent before it counts as down: two rounds.
+    package static let silenceLimit: Duration = .seconds(5)
+    /// How long a group may be without a leader while most of its voters respond.
+    package static let electionLimit: Duration = .seconds(5)
+
+    private var reports: [UInt32: (report: NodeReport, asked: Instant)] = [:]
+    /// When each group last had a leader.
+    private var lastLed: [UInt32: Instant] = [:]
+
+    package init() {}
+
+    /// Records the answer to a request made at `asked`, unless a later one was answered first.
+    package mutating func record(_ report: NodeReport, asked: Instant) {
+        if let known = self.reports[report.node], known.asked > asked { return }
+        self.reports[report.node] = (report, asked)
+    }
+
+    /// Completes a status with the reports, the nodes' states, the leaders and the failing checks.
+    ///
+    /// - Parameters:
+    ///   - known: What the cluster's tables say.
+    ///   - asked: When the latest round of requests began.
+    ///   - gone: The nodes whose processes are known to have ended.
+    package mutating func evaluate(
+        _ known: ClusterStatus, asked: Instant, gone: Set<UInt32>, now: Instant
+    ) -> ClusterStatus {
+        var status = known
+        let members = Set(known.nodes.map(\.id))
+        self.reports = self.reports.filter { members.contains($0.key) }
+        status.nodes = known.nodes.map { member in
+            guard let last = self.reports[member.id] else { return member }
+            var member = member
+            member.report = last.report
+            let age = now - last.asked
+            if last.asked < asked { member.staleSeconds = UInt64(clamping: age.components.seconds) }
+            if last.asked >= asked || (age < Self.silenceLimit && !gone.contains(member.id)) {
+                member.state = last.report.ready ? .up : .joining
+            }
+            return member
+        }
+        let reports = status.reports
+        let connected = Set(
+            status.nodes.filter { $0.staleSeconds == nil && $0.id != known.node }
+                .flatMap { $0.report?.links ?? [] }.filter { $0.state != .down }.map(\.node))
+        for (index, member) in status.nodes.enumerated()
+        where member.state == .down && connected.contains(member.id) {
+            status.nodes[index].state = .unreachable
+        }
+        status.groups = known.groups.map { self.judge($0, by: reports, among: status.nodes, now) }
+        status.problems = status.failingChecks
+        return status
+    }
+
+    private mutating func judge(
+        _ known: ClusterStatus.Group, by reports: [NodeReport],
+        among nodes: [ClusterStatus.Member], _ now: Instant
+    ) -> ClusterStatus.Group {
+        var group = known
+        let replicas = reports.compactMap { report in
+            report.replica(of: group.id).map { (node: report.node, replica: $0) }
+        }
+        // A replica that was removed from the group, or has yet to join it, knows nothing current.
+        let term = replicas.filter { $0.replica.leader != nil }.map(\.replica.term).max()
+        let latest = replicas.filter { $0.replica.term == term }
+        if let leader = latest.first(where: { $0.replica.leader == $0.node }) {
+            (group.leader, group.voters) = (leader.node, leader.replica.voters)
+        } else {
+            group.leader = latest.compactMap(\.replica.leader).first { leader in
+                nodes.contains { $0.id == leader && $0.state == .unreachable }
+            }
+        }
+        let down = nodes.count { group.voters.contains($0.id) && $0.state == .down }
+        // A leader takes a moment to notice that it has lost its majority.
+        guard group.voters.count - down >= group.majority else {
+            group.leader = nil
+            return group
+        }
+        if group.leader != nil { self.lastLed[group.id] = now }
+        group.hasQuorum = self.lastLed[group.id].map { now - $0 < Self.electionLimit } ?? false
+        return group
+    }
+}

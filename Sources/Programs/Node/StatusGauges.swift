@@ -1,0 +1,65 @@
+import Health
+import Telemetry
+
+/// The gauges that are derived from reports at each scrape. They aren't in the node's registry,
+/// where the series of a removed peer or replica would remain.
+struct StatusGauges {
+    private let registry = MetricsRegistry()
+
+    var exposition: String { self.registry.exposition }
+
+    func add(_ report: NodeReport) {
+        for link in report.links {
+            self.set(
+                "holdfast_peer_link_state", ["peer": "\(link.node)"],
+                to: link.state == .up ? 1 : link.state == .lossy ? 2 : 3,
+                "The link to another node. 1: up; 2: lossy; 3: down.")
+        }
+        for replica in report.groups {
+            let group: KeyValuePairs = ["group": "\(replica.group)"]
+            self.set(
+                "holdfast_group_has_leader", group, to: replica.leader == nil ? 0 : 1,
+                "Whether this replica knows a leader.")
+            self.set(
+                "holdfast_group_is_leader", group, to: replica.leader == report.node ? 1 : 0,
+                "Whether this replica is the leader.")
+            self.set(
+                "holdfast_group_apply_lag_entries", group,
+                to: replica.commit - min(replica.commit, replica.applied),
+                "Committed entries that this replica has yet to apply.")
+        }
+        guard let store = report.store else { return }
+        self.set(
+            "holdfast_store_capacity_bytes", to: store.capacityBytes,
+            "The size of the store's disk.")
+        self.set(
+            "holdfast_store_usable_bytes", to: store.usableBytes,
+            "The free space that chunks may use, which excludes the reserve.")
+        self.set("holdfast_store_used_bytes", to: store.usedBytes, "The size of the stored chunks.")
+        self.set("holdfast_store_chunks", to: store.chunks, "The number of stored chunks.")
+    }
+
+    /// - Parameter status: `nil` before the first check.
+    func add(_ status: ClusterStatus?) {
+        for check in HealthCheck.allCases {
+            let fails = status?.problems.contains { $0.check == check } ?? false
+            self.set(
+                "holdfast_health_check", ["check": check.rawValue], to: fails ? 1 : 0,
+                "Whether a health check of the cluster fails, as this node sees it.")
+        }
+        guard let nodes = status?.nodes else { return }
+        let down = nodes.count { $0.state == .down }
+        for (state, count) in [("up", nodes.count - down), ("down", down)] {
+            self.set(
+                "holdfast_cluster_nodes", ["state": state], to: UInt64(count),
+                "The cluster's nodes except cache nodes, as this node sees them.")
+        }
+    }
+
+    func set(
+        _ name: String, _ labels: KeyValuePairs<String, String> = [:], to value: UInt64,
+        _ help: String
+    ) {
+        self.registry.gauge(name, labels, help: help).set(Int64(clamping: value))
+    }
+}

@@ -1,0 +1,85 @@
+import FileClient
+import Health
+import Testing
+
+struct StatusTableTests {
+    /// Two nodes, of which the first leads both groups.
+    private var status: ClusterStatus {
+        var status = ClusterStatus(node: 1)
+        status.toleratedLosses = 0
+        status.nodes = [1, 2].map { (id: UInt32) in
+            var report = NodeReport(node: id, version: "1.0", ready: true)
+            report.groups = [0, 1].map { (group: UInt32) in
+                var replica = NodeReport.Replica(group: group)
+                (replica.term, replica.applied, replica.commit) = (3, UInt64(11 - id), 10)
+                replica.repairs = NodeReport.Repairs()
+                return replica
+            }
+            report.store = NodeReport.Store()
+            report.store?.usableBytes = 2_000
+            var node = ClusterStatus.Member(
+                id: id, zone: "z\u{7}", address: "n\(id):1", roles: ["meta"], isDraining: false)
+            (node.state, node.report) = (.up, report)
+            return node
+        }
+        status.groups = [0, 1].map { ClusterStatus.Group(id: $0, voters: [1, 2]) }
+        for index in 0...1 { status.groups[index].leader = 1 }
+        return status
+    }
+
+    @Test func `a healthy cluster shows its nodes, groups and durability`() {
+        #expect(
+            StatusTable(self.status).lines == [
+                "NODE  ADDRESS  ZONE    STATE  LEADS  BEHIND  CHUNKS  STORED  FREE",
+                "1     n1:1     z\\u{7}  up     0,1    0       0       0 B     2.0 kB",
+                "2     n2:1     z\\u{7}  up     -      2       0       0 B     2.0 kB", "",
+                "GROUP  LEADER  TERM  APPLIED  VOTERS", "0      1       3     9-10     2 of 2",
+                "1      1       3     9-10     2 of 2", "", "copies: none pending",
+                "durability: an acknowledged write survives a power cut, not the loss of a node",
+                "last backup: never; see holdfast help backup",
+                "2 of 2 nodes responding to node 1, running 1.0", "", "HEALTHY",
+            ])
+    }
+
+    @Test func `a silent node's figures show their age, and each problem says what to do`() {
+        var status = self.status
+        (status.nodes[1].state, status.nodes[1].staleSeconds) = (.down, 42)
+        status.groups[1].leader = nil
+        status.problems = [HealthProblem(.nodeDown, ["node 2 is down"])]
+        let lines = StatusTable(status).lines
+        #expect(lines[2].contains("DOWN") && lines[2].hasSuffix("2.0 kB  (42 s old)"))
+        #expect(lines.contains("copies: unknown for group 1"))
+        #expect(!lines.contains { $0.hasPrefix("durability") })
+        #expect(
+            Array(lines.suffix(5)) == [
+                "WARNING node_down: A node is down", "  - node 2 is down",
+                "  " + HealthCheck.nodeDown.advice, "  See runbooks.md#node_down",
+                "DEGRADED: node_down",
+            ])
+    }
+
+    @Test func `pending copies show their size and the time left`() {
+        var status = self.status
+        var repairs = NodeReport.Repairs()
+        (repairs.copiesPending, repairs.bytesPending, repairs.secondsLeft) = (4, 3_000, 9)
+        repairs.isCounting = true
+        status.nodes[0].report?.groups[1].repairs = repairs
+        #expect(StatusTable(status).lines.contains("copies: 4 or more pending (3.0 kB), 9 s left"))
+    }
+
+    @Test func `a cache node is up if any edge has heard from it`() {
+        let views = [false, true].map { isUp in
+            var status = self.status
+            status.caches = [.init(node: 6, zone: "paris", role: "cache", isUp: isUp)]
+            status.caches[0].hitPercent = isUp ? 75 : 10
+            return status
+        }
+        let lines = CacheTable(views).lines
+        #expect(
+            lines == [
+                "CACHE    ZONE   STATE  HITS  MEMORY  DISK  MISSED  DISK USED",
+                "cache 6  paris  up     75%   0 B     0 B   0 B     -",
+            ])
+        #expect(StatusTable(views[1]).lines.contains(lines[1]))
+    }
+}

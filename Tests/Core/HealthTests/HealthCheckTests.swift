@@ -1,0 +1,113 @@
+import Health
+import Primitives
+import Testing
+import Wire
+
+struct HealthCheckTests {
+    /// Causes a check to fail, and returns the details that it should report.
+    private func cause(_ check: HealthCheck, in cluster: inout Cluster) -> String {
+        switch check {
+        case .noQuorum:
+            for node in cluster.known.nodes { cluster.reports[node.id]?.groups[0].leader = nil }
+            return "no leader in group 0"
+        case .dataLost:
+            cluster.reports[2]?.groups[1].repairs?.chunksWithoutCopy = 1
+            return "no intact copy is known of 1 chunk"
+        case .nodeDown:
+            cluster.silence(4)
+            return "node 4 is down"
+        case .linkBroken:
+            cluster.reports[3]?.links = [.init(node: 4, state: .down)]
+            cluster.reports[4]?.links = [.init(node: 3, state: .down)]
+            return "the link between nodes 3 and 4 is down"
+        case .nearlyFull:
+            cluster.reports[3]?.store?.usableBytes = 999_000_000
+            return "node 3 has 999 MB left for uploads"
+        case .copiesMissing:
+            cluster.reports[2]?.groups[1].repairs?.copiesPending = 7
+            return "repair has yet to create 7 copies"
+        case .replicaDamaged:
+            cluster.reports[5]?.groups[1].isRecovering = true
+            return "node 5 is recovering lost entries of the log of group 1"
+        case .clockSkew:
+            cluster.reports[3]?.clockOffsetMilliseconds = -501
+            cluster.reports[4]?.clockOffsetMilliseconds = 500
+            return "node 3 is 501 ms behind"
+        case .certificateExpiring:
+            cluster.reports[3]?.certificates = [("node", 23), ("https", 22)].map {
+                (name: String, days: UInt64) in
+                .init(name: name, secondsLeft: days * 86_400, lifetimeSeconds: 90 * 86_400)
+            }
+            return "node 3 has 22 days left on its https certificate"
+        case .scrubErrors:
+            cluster.reports[1]?.store?.badChunks = 2
+            return "node 1 found 2 corrupt chunks"
+        case .backupTooOld:
+            cluster.known.backup = .init(ageSeconds: 49 * 3_600, maxAgeSeconds: 48 * 3_600)
+            return "it was made 49 hours ago"
+        }
+    }
+
+    @Test(arguments: HealthCheck.allCases)
+    func `each check fails alone, and recovers`(check: HealthCheck) {
+        var cluster = Cluster()
+        let details = self.cause(check, in: &cluster)
+        #expect(cluster.check().problems == [HealthProblem(check, [details])])
+        (cluster.known, cluster.reports) = (Cluster().known, Cluster().reports)
+        #expect(cluster.check().problems == [])
+    }
+
+    @Test func `a node that misses one round is stale, and down only if its process is gone`() {
+        var cluster = Cluster()
+        cluster.silence(4, 5)
+        let status = cluster.check(after: 2, gone: [5])
+        #expect(status.nodes.map(\.state) == [.up, .up, .up, .up, .down])
+        #expect(status.nodes.map(\.staleSeconds) == [nil, nil, nil, 2, 2])
+        #expect(status.nodes[4].report?.store?.chunks == 9)
+    }
+
+    @Test func `a node that others still reach is not down`() {
+        var cluster = Cluster()
+        cluster.silence(2)
+        cluster.reports[3]?.links = [.init(node: 2, state: .up)]
+        let status = cluster.check()
+        #expect(
+            status.problems == [
+                HealthProblem(.linkBroken, ["the link between nodes 1 and 2 is down"])
+            ])
+        #expect(status.groups.map(\.leader) == [2, 2])
+    }
+
+    @Test func `an election is no loss of quorum, unless it lasts`() {
+        var cluster = Cluster()
+        cluster.silence(2)
+        #expect(cluster.check(after: 2, gone: [2]).problems.map(\.check) == [.nodeDown])
+        #expect(cluster.check(after: 4).problems.map(\.check) == [.noQuorum, .nodeDown])
+    }
+
+    @Test func `a leader without a majority has no quorum, even before it notices`() {
+        var cluster = Cluster()
+        cluster.silence(3, 4, 5)
+        let status = cluster.check(after: 1, gone: [3, 4, 5])
+        #expect(status.problems.map(\.check) == [.noQuorum, .nodeDown])
+    }
+
+    @Test func `a quorum without enough stores may not reach all data`() {
+        var cluster = Cluster(nodes: 7)
+        cluster.silence(5, 6, 7)
+        #expect(cluster.check().problems.map(\.check) == [.dataLost, .nodeDown])
+    }
+
+    @Test func `a report survives the wire, unless its text could control a terminal`() throws {
+        var cluster = Cluster()
+        for check in HealthCheck.allCases { _ = self.cause(check, in: &cluster) }
+        cluster.reports[3]?.masterKeys = NodeReport.MasterKeys()
+        cluster.reports[3]?.masterKeys?.active = "k"
+        cluster.reports[3]?.disk = .init(isFull: true, missingBytes: .max)
+        for report in cluster.reports.values {
+            #expect(try NodeReport(decoding: report.encoded) == report)
+        }
+        let forged = NodeReport(node: 1, version: "\u{1b}[2J", ready: true)
+        #expect(throws: FormatError.self) { try NodeReport(decoding: forged.encoded) }
+    }
+}

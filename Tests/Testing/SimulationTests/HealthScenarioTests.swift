@@ -1,0 +1,89 @@
+import Catalog
+import ClusterClient
+import Formats
+import HTTPSyntax
+import Health
+import IORuntime
+import MetaNode
+import Node
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Telemetry
+import Testing
+
+/// Tests that outages reach the status and the files API in time.
+struct HealthScenarioTests {
+    private static func failing(_ testbed: Testbed) throws -> [HealthCheck] {
+        try #require(HealthMonitor(try testbed.node(0).cluster).latest).problems.map(\.check)
+    }
+
+    @Test(arguments: [CrashKind.killed, .powerCut])
+    func `losing three of five nodes shows within seven seconds, and so does their return`(
+        kind: CrashKind
+    ) throws {
+        try Testbed().run { testbed in
+            let token = try await testbed.signIn(try #require(UserName("ada")))
+            try await testbed.simulator.loop.sleep(for: .seconds(6))
+            #expect(try Self.failing(testbed) == [])
+
+            for index in 2...4 {
+                if kind == .powerCut { testbed[index].powerCut() } else { testbed[index].crash() }
+            }
+            try await testbed.simulator.loop.sleep(for: .seconds(7))
+            #expect(try Self.failing(testbed) == [.noQuorum, .nodeDown])
+            let response = await testbed.send(.get, "/v1/cluster", [], token: token, at: testbed[0])
+            #expect(response?.text.contains("no-quorum") == true)
+            let status = try await testbed.status()
+            #expect(
+                status.nodes.map { $0.staleSeconds != nil } == [false, false, true, true, true])
+
+            for index in 2...4 { testbed.cluster.restart(testbed[index]) }
+            try await testbed.simulator.loop.sleep(for: .seconds(7))
+            #expect(try Self.failing(testbed) == [])
+        }
+    }
+
+    @Test func `a store whose free space is all reserved has none to show, and says so`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.reserveBytes) = (1, settings.diskBytes)
+        try Testbed(settings).run { testbed in
+            let token = try await testbed.signIn(try #require(UserName("ada")))
+            let response = await testbed.send(.get, "/v1/cluster", [], token: token, at: testbed[0])
+            #expect(response?.text.contains("node 1 is full, and refuses uploads") == true)
+            #expect(response?.text.contains(#""free":0,"#) == true)
+        }
+    }
+
+    @Test func `a deleted object's space is counted while it awaits deletion`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.sweep.grace) = (1, .seconds(3_600))
+        try Testbed(settings).run { testbed in
+            let (kept, deleted) = (try key("kept"), try key("deleted"))
+            try await testbed.retry { await $0.put(kept, bytes(200_000, 1), through: testbed[0]) }
+            try await testbed.retry {
+                await $0.put(deleted, bytes(100_000, 2), through: testbed[0])
+            }
+            try await testbed.retry { await $0.delete(deleted, through: testbed[0]) }
+            try await testbed.simulator.loop.sleep(for: .seconds(61))
+            let gauge = try testbed.node(0).registry.gauge(
+                "holdfast_deletion_pending_bytes", help: "")
+            #expect((100_000..<101_000).contains(gauge.value))
+        }
+    }
+
+    @Test func `a wrong clock is named, and a node is not ok to stop right after another`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        try Testbed(settings).run { testbed in
+            try await testbed.simulator.loop.sleep(for: .seconds(12))
+            #expect(try await testbed.status().reasonsNotToStop(2) == [])
+            testbed[2].jumpWallClock(by: .seconds(3))
+            try await testbed.simulator.loop.sleep(for: .seconds(5))
+            #expect(try Self.failing(testbed) == [.clockSkew])
+            testbed[2].powerCut()
+            #expect(try await testbed.status().reasonsNotToStop(2) != [])
+        }
+    }
+}
