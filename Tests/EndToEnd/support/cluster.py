@@ -20,6 +20,10 @@ import urllib.parse
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 PROGRAM = os.environ.get("HOLDFAST_PROGRAM", str(ROOT / ".build/release/holdfast"))
+# The smallest PNG image.
+PIXEL = bytes.fromhex(
+    "89504e470d0a1a0a0000000d4948445200000001000000010802000000907753de"
+    "0000000c49444154789c63f8cfc0000003010100c9fe92ef0000000049454e44ae426082")
 
 
 def wait_for(what, condition, seconds=20):
@@ -109,8 +113,8 @@ class Cluster:
         lines = (running if running.exists() else running.with_name("node.conf")).read_text().splitlines()
         return next(line.split(" = ")[1] for line in lines if line.startswith(f"{name} = "))
 
-    def start(self, *nodes):
-        """Starts nodes, and waits until they are ready."""
+    def start(self, *nodes, wait=True):
+        """Starts nodes, and by default waits until they are ready."""
         for node in nodes:
             home = self.directory / f"node-{node}"
             options = (home / "options").read_text().split() if (home / "options").exists() else []
@@ -118,7 +122,7 @@ class Cluster:
                 self.processes[node] = subprocess.Popen(
                     [PROGRAM, "server", "--identity", home / "identity", "--data", home / "data",
                      *options, *self.node_options], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        for node in nodes:
+        for node in nodes if wait else ():
             wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)
 
     def is_ready(self, node):

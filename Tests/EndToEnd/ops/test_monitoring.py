@@ -1,0 +1,204 @@
+"""The alert rules, runbooks and dashboard in `ops/monitoring`, against real nodes and Prometheus."""
+
+import contextlib
+import json
+import os
+import re
+import subprocess
+import urllib.parse
+import urllib.request
+
+import pytest
+import yaml
+
+from support.cluster import ROOT, Cluster, free_base_port, wait_for
+
+MONITORING = ROOT / "ops/monitoring"
+RULES = [rule for group in yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"] for rule in group["rules"]]
+# The alerts, by the names of their runbooks.
+ALERTS = {rule["annotations"]["runbook_url"].split("#")[1]: rule for rule in RULES}
+
+
+def test_the_rules_pass_their_unit_tests():
+    subprocess.run(["promtool", "check", "config", MONITORING / "prometheus.yaml"], check=True, timeout=60)
+    subprocess.run(["promtool", "test", "rules", MONITORING / "alerts.test.yaml"], check=True, timeout=60)
+    tested = (MONITORING / "alerts.test.yaml").read_text()
+    assert all(f"- alertname: {rule['alert']}\n" in tested for rule in RULES)
+
+
+def test_every_health_check_has_an_alert_and_every_alert_a_runbook():
+    table = (ROOT / "Sources/Core/Health/HealthCheck.swift").read_text()
+    checks = re.findall(r'case \w+ = "(\w+)"', table)
+    assert checks == [name for name, rule in ALERTS.items() if f'health_check{{check="{name}"}}' in rule["expr"]]
+    assert all(f'"{ALERTS[check]["annotations"]["summary"]}"' in table for check in checks)
+    assert re.findall(r"(?m)^## (.*)", (ROOT / "ops/guide/runbooks.md").read_text()) == list(ALERTS)
+
+
+class Prometheus:
+    """Scrapes a cluster every second, with our configuration. Alerts fire without their delays."""
+
+    def __init__(self, cluster):
+        self.cluster, self.directory = cluster, cluster.directory / "prometheus"
+        self.address = f"127.0.0.1:{free_base_port() + 1}"
+
+    def __enter__(self):
+        configuration = yaml.safe_load((MONITORING / "prometheus.yaml").read_text())
+        configuration["global"] = {"scrape_interval": "1s", "evaluation_interval": "1s"}
+        targets = [self.cluster.setting(node, "admin") for node in self.cluster.nodes]
+        configuration["scrape_configs"][0]["static_configs"] = [{"targets": targets}]
+        self.directory.mkdir()
+        (self.directory / "prometheus.yaml").write_text(yaml.dump(configuration))
+        (self.directory / "alerts.yaml").write_text(re.sub(r" +for: .*\n", "", (MONITORING / "alerts.yaml").read_text()))
+        self.process = subprocess.Popen(
+            ["prometheus", "--config.file=prometheus.yaml", "--storage.tsdb.path=data", "--log.level=warn",
+             f"--web.listen-address={self.address}"], cwd=self.directory)
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+
+    def query(self, expression):
+        """The series of an instant query. There are none while Prometheus starts."""
+        url = f"http://{self.address}/api/v1/query?" + urllib.parse.urlencode({"query": expression})
+        with contextlib.suppress(OSError), urllib.request.urlopen(url, timeout=5) as response:
+            return json.load(response)["data"]["result"]
+
+
+@pytest.fixture
+def nodes(tmp_path):
+    with Cluster(tmp_path / "cluster", nodes=3) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def prometheus(nodes):
+    """Prometheus, once it has scraped every node and sees no outage."""
+    with Prometheus(nodes) as server:
+        wait_for("no alerts", lambda: server.query(
+            "count(count_over_time(holdfast_build_info[1m]) > 2) == 3 unless on () ALERTS"), seconds=60)
+        yield server
+
+
+def upload(cluster):
+    """Stores a file that is too large to be kept in the metadata."""
+    user = cluster.add_user()
+    user.send("PUT", f"content/{user.name}/random", os.urandom(1 << 20), status=201)
+
+
+def back_up(cluster):
+    cluster.admin("backup", "create", "--to", cluster.directory / "backups")
+
+
+def restart(cluster, *nodes, options=(), clock=None):
+    """Restarts nodes with more options, or with a wall clock that is off by an offset such as `+8d`."""
+    for node in nodes:
+        cluster.kill(node)
+    cluster.node_options = options
+    with pytest.MonkeyPatch.context() as patch:
+        if clock:
+            patch.setenv("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1")
+            patch.setenv("FAKETIME", clock)
+            patch.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
+        cluster.start(*nodes, wait=False)
+
+
+def corrupt_chunk(cluster, *nodes):
+    upload(cluster)
+    for node in nodes:
+        def flip():
+            for segment in (cluster.directory / f"node-{node}/data/chunks/segments").glob("*.segment"):
+                with open(segment, "r+b") as file:
+                    if any(block := os.pread(file.fileno(), 64, 500_000)):
+                        return os.pwrite(file.fileno(), block[::-1], 500_000)
+
+        wait_for(f"node {node} has the chunk", flip)
+    cluster.admin("scrub", fails=True)
+
+
+class Outages:
+    """One method for each alert, which causes it in a healthy cluster of three nodes."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+
+    def no_quorum(self):
+        self.cluster.kill(2)
+        self.cluster.kill(3)
+
+    def data_lost(self):
+        corrupt_chunk(self.cluster, 1, 2, 3)
+
+    def node_down(self):
+        self.cluster.kill(3)
+
+    def link_broken(self):
+        for node, peer in (1, 2), (2, 1):
+            with open(self.cluster.directory / f"node-{node}/identity/node.conf", "a") as file:
+                file.write(f"routes = {peer}@127.0.0.1:1\n")
+        restart(self.cluster, 1, 2)
+
+    def nearly_full(self):
+        restart(self.cluster, 3, options=("--reserve-mib", "1048576"))
+
+    def copies_missing(self):
+        self.cluster.kill(3)
+        upload(self.cluster)
+
+    def replica_damaged(self):
+        user = self.cluster.add_user()
+        for number in range(20):
+            user.send("PUT", f"content/{user.name}/damaged-{number}", b"", status=201)
+        # A restart moves the Raft log's entries to a table file.
+        self.cluster.kill(1)
+        self.cluster.start(1)
+        self.all_targets_down()
+        for table in (self.cluster.directory / "node-1/data/meta/raft").glob("*.sst"):
+            table.write_bytes(table.read_bytes().replace(b"damaged-", b"DAMAGED-"))
+        # Without the other nodes, the recovery lasts long enough to be seen.
+        self.cluster.start(1, wait=False)
+
+    def clock_skew(self):
+        restart(self.cluster, 3, clock="+2")
+
+    def certificate_expiring(self):
+        subprocess.run(
+            ["faketime", "-f", "-85d", "openssl", "req", "-x509", "-days", "90", "-subj", "/CN=files.example.org",
+             "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-keyout", "server.key",
+             "-out", "server.pem"], cwd=self.cluster.directory / "node-1/identity", check=True, timeout=60)
+
+    def scrub_errors(self):
+        corrupt_chunk(self.cluster, 1)
+
+    def backup_too_old(self):
+        back_up(self.cluster)
+        restart(self.cluster, 1, 2, 3, clock="+8d")
+
+    def all_targets_down(self):
+        for node in self.cluster.nodes:
+            self.cluster.kill(node)
+
+    target_down = node_down
+
+    def server_errors(self):
+        user = self.cluster.add_user()
+        self.no_quorum()
+        user.send("PUT", f"content/{user.name}/file", b"", status=503)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ALERTS)
+def test_an_outage_raises_its_alert(nodes, prometheus, name):
+    getattr(Outages(nodes), name)()
+    alert = ALERTS[name]["alert"]
+    wait_for(alert, lambda: prometheus.query(f'ALERTS{{alertname="{alert}", alertstate="firing"}}'), seconds=60)
+
+
+@pytest.mark.long
+def test_every_query_of_the_dashboard_has_a_result(nodes, prometheus):
+    upload(nodes)
+    back_up(nodes)
+    for panel in json.loads((MONITORING / "dashboard.json").read_text())["panels"]:
+        for target in panel["targets"]:
+            expression = target["expr"].replace("$job", "holdfast").replace("$__rate_interval", "1m")
+            wait_for(expression, lambda: prometheus.query(expression))

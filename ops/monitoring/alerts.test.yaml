@@ -1,0 +1,158 @@
+# Unit tests of alerts.yaml. A case without exp_alerts expects no alert.
+
+rule_files: [alerts.yaml]
+evaluation_interval: 30s
+
+tests:
+  - name: a check that fails from minute 1 alerts once, after its delay, however many nodes report it
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_health_check{job="holdfast", instance="b", check="no_quorum"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="c", check="no_quorum"}', values: 0x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="no_quorum"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="data_lost"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="node_down"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="link_broken"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="nearly_full"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="copies_missing"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="replica_damaged"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="clock_skew"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="certificate_expiring"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="scrub_errors"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_too_old"}', values: 0 1x40}
+    alert_rule_test:
+      - {alertname: HoldfastNoQuorum, eval_time: 1m}
+      - alertname: HoldfastNoQuorum
+        eval_time: 1m30s
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: critical}
+            exp_annotations:
+              summary: The cluster has no quorum
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#no_quorum
+      - {alertname: HoldfastDataLost, eval_time: 1m30s}
+      - alertname: HoldfastDataLost
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: critical}
+            exp_annotations:
+              summary: Some data is unreadable
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#data_lost
+      - {alertname: HoldfastNodeDown, eval_time: 2m30s}
+      - alertname: HoldfastNodeDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A node is down
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#node_down
+      - {alertname: HoldfastLinkBroken, eval_time: 2m30s}
+      - alertname: HoldfastLinkBroken
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A link between nodes is broken
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#link_broken
+      - {alertname: HoldfastNearlyFull, eval_time: 1m30s}
+      - alertname: HoldfastNearlyFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A disk is nearly full
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#nearly_full
+      - {alertname: HoldfastCopiesMissing, eval_time: 30m30s}
+      - alertname: HoldfastCopiesMissing
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: Some copies are missing
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#copies_missing
+      - {alertname: HoldfastReplicaDamaged, eval_time: 1m30s}
+      - alertname: HoldfastReplicaDamaged
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A metadata replica is damaged
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#replica_damaged
+      - {alertname: HoldfastClockSkew, eval_time: 5m30s}
+      - alertname: HoldfastClockSkew
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A clock is wrong
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#clock_skew
+      - {alertname: HoldfastCertificateExpiring, eval_time: 5m30s}
+      - alertname: HoldfastCertificateExpiring
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A certificate is expiring
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#certificate_expiring
+      - {alertname: HoldfastScrubErrors, eval_time: 1m30s}
+      - alertname: HoldfastScrubErrors
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A scrub found corrupt chunks
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#scrub_errors
+      - {alertname: HoldfastBackupTooOld, eval_time: 5m30s}
+      - alertname: HoldfastBackupTooOld
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: The last backup is too old
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_too_old
+
+  - name: a node that restarts raises no alert
+    interval: 30s
+    input_series:
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="node_down"}', values: 0 1 1 0x10}
+      - {series: 'up{job="holdfast", instance="a"}', values: 1x12}
+      - {series: 'up{job="holdfast", instance="b"}', values: 1 0 0 1x10}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[6m])', eval_time: 6m}
+
+  - name: one alert replaces those for single nodes when the last node stops answering
+    interval: 1m
+    input_series:
+      - {series: 'up{job="holdfast", instance="a"}', values: 1 0x10}
+      - {series: 'up{job="holdfast", instance="b"}', values: 1x4 0x6}
+    alert_rule_test:
+      - alertname: HoldfastTargetDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning, instance: a}
+            exp_annotations:
+              summary: a doesn't answer Prometheus
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#target_down
+      - {alertname: HoldfastTargetDown, eval_time: 10m}
+      - {alertname: HoldfastAllTargetsDown, eval_time: 5m}
+      - alertname: HoldfastAllTargetsDown
+        eval_time: 5m30s
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: critical}
+            exp_annotations:
+              summary: No node answers Prometheus
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#all_targets_down
+
+  - name: errors alert above 5% of all requests
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_edge_requests_total{job="holdfast", status="2xx"}', values: 0+100x40}
+      - {series: 'holdfast_edge_requests_total{job="holdfast", status="5xx"}', values: 0+4x20 90+10x20}
+    alert_rule_test:
+      - {alertname: HoldfastServerErrors, eval_time: 20m}
+      - alertname: HoldfastServerErrors
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: More than 5% of requests fail
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#server_errors

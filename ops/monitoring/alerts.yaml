@@ -1,0 +1,122 @@
+# Prometheus alert rules for one cluster. Test them with: promtool test rules alerts.test.yaml
+
+groups:
+  # Every node reports each check for the whole cluster. `holdfast status` has the details.
+  - name: holdfast-health-checks
+    rules:
+      - alert: HoldfastNoQuorum
+        expr: max by (job) (holdfast_health_check{check="no_quorum"}) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster has no quorum
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#no_quorum
+
+      - alert: HoldfastDataLost
+        expr: max by (job) (holdfast_health_check{check="data_lost"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Some data is unreadable
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#data_lost
+
+      - alert: HoldfastNodeDown
+        expr: max by (job) (holdfast_health_check{check="node_down"}) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A node is down
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#node_down
+
+      - alert: HoldfastLinkBroken
+        expr: max by (job) (holdfast_health_check{check="link_broken"}) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A link between nodes is broken
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#link_broken
+
+      - alert: HoldfastNearlyFull
+        expr: max by (job) (holdfast_health_check{check="nearly_full"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A disk is nearly full
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#nearly_full
+
+      - alert: HoldfastCopiesMissing
+        expr: max by (job) (holdfast_health_check{check="copies_missing"}) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Some copies are missing
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#copies_missing
+
+      - alert: HoldfastReplicaDamaged
+        expr: max by (job) (holdfast_health_check{check="replica_damaged"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A metadata replica is damaged
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#replica_damaged
+
+      - alert: HoldfastClockSkew
+        expr: max by (job) (holdfast_health_check{check="clock_skew"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A clock is wrong
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#clock_skew
+
+      - alert: HoldfastCertificateExpiring
+        expr: max by (job) (holdfast_health_check{check="certificate_expiring"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate is expiring
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#certificate_expiring
+
+      - alert: HoldfastScrubErrors
+        expr: max by (job) (holdfast_health_check{check="scrub_errors"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A scrub found corrupt chunks
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#scrub_errors
+
+      - alert: HoldfastBackupTooOld
+        expr: max by (job) (holdfast_health_check{check="backup_too_old"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The last backup is too old
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_too_old
+
+  # What the nodes can't report themselves.
+  - name: holdfast-availability
+    rules:
+      - alert: HoldfastAllTargetsDown
+        expr: max by (job) (up{job="holdfast"}) == 0 or absent(up{job="holdfast"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: No node answers Prometheus
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#all_targets_down
+
+      - alert: HoldfastTargetDown
+        expr: up{job="holdfast"} == 0 and on (job) up == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} doesn't answer Prometheus"
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#target_down
+
+      - alert: HoldfastServerErrors
+        expr: >-
+          sum by (job) (rate(holdfast_edge_requests_total{status="5xx"}[5m]))
+          / sum by (job) (rate(holdfast_edge_requests_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 5% of requests fail
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#server_errors
