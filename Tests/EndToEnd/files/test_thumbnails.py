@@ -1,8 +1,6 @@
 """Thumbnails from the real sandboxed process."""
 
-PIXEL = bytes.fromhex(
-    "89504e470d0a1a0a0000000d4948445200000001000000010802000000907753de"
-    "0000000c49444154789c63f8cfc0000003010100c9fe92ef0000000049454e44ae426082")
+from support.cluster import PIXEL
 
 
 def test_an_image_has_a_webp_thumbnail(user):

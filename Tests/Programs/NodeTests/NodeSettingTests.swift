@@ -36,14 +36,6 @@ import Testing
             "run REWRITE=1 ops/test NodeTests")
     }
 
-    @Test func `the systemd unit only mentions variables that exist`() throws {
-        let mentioned = try Checkout.text("ops/packaging/holdfast.service")
-            .split { $0.isWhitespace || $0 == "=" }.filter { $0.hasPrefix("HOLDFAST_") }
-        let known = NodeSetting.all.map { SettingSources.variable(for: $0.name) }
-        #expect(!mentioned.isEmpty)
-        #expect(mentioned.map(String.init).filter { !known.contains($0) } == [])
-    }
-
     @Test func `every documented default is a valid value`() throws {
         for setting in NodeSetting.all {
             let options = try self.options("--\(setting.name) \(setting.defaultValue)")

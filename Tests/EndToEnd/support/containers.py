@@ -1,0 +1,157 @@
+"""Runs a Debian machine and Compose files in namespaces, without a Docker engine. Both need root."""
+
+import contextlib
+import json
+import pathlib
+import subprocess
+
+import yaml
+
+from support.cluster import unique, wait_for
+
+# Runs a command that sees only cgroup v2, because crun refuses hosts that also mount version 1.
+WITH_CGROUP2 = ["unshare", "--mount", "sh", "-ec", 'mount -t cgroup2 none /sys/fs/cgroup; exec "$@"', "-"]
+
+
+def run(*command, **options):
+    """Runs a command that must succeed, and returns its output."""
+    result = subprocess.run(
+        list(map(str, command)), stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
+        timeout=900, **options)
+    assert result.returncode == 0, f"{command}\n{result.stdout}{result.stderr}"
+    return result.stdout
+
+
+def child_of(process):
+    return pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().strip()
+
+
+class Machine:
+    """Boots a Debian root directory with systemd on entry. Its only network is its own loopback."""
+
+    def __init__(self, root):
+        self.root = root
+        self.cgroup = "/sys/fs/cgroup/" + unique("holdfast-test")
+
+    def __enter__(self):
+        self.process = subprocess.Popen(
+            [*WITH_CGROUP2, "sh", "-ec", f'mkdir {self.cgroup}; echo $$ >{self.cgroup}/cgroup.procs; exec "$@"', "-",
+             "systemd-nspawn", "--quiet", "--boot", "--directory", self.root, "--register=no", "--keep-unit",
+             "--private-network", "--console=passive", "--link-journal=no"], stdin=subprocess.DEVNULL)
+        try:
+            wait_for("systemd runs", lambda: child_of(self.process).isdigit() and pathlib.Path(
+                f"/proc/{child_of(self.process)}/root/run/systemd/private").exists(), seconds=60)
+            self.init = child_of(self.process)
+            self.in_network = ["nsenter", "--net", "--target", self.init]
+            self.shell("systemctl is-system-running --wait || true")
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        self.process.terminate()
+        self.process.wait(120)
+        run(*WITH_CGROUP2, "find", self.cgroup, "-depth", "-type", "d", "-delete")
+
+    def shell(self, script):
+        """Runs commands as root, and returns their output."""
+        return run("nsenter", "--all", "--target", self.init, "bash", "-ec", script,
+                   env={"PATH": "/usr/sbin:/usr/bin", "DEBIAN_FRONTEND": "noninteractive"})
+
+
+class Compose:
+    """Runs the services of a Compose file with crun, on a bridge, with their names in /etc/hosts.
+
+    `bundle` is our image as unpacked by umoci. This machine's HAProxy stands in for the proxy's image.
+    """
+
+    def __init__(self, file, bundle, directory):
+        self.services = yaml.safe_load(run("docker-compose", "--file", file, "config").replace("$$", "$"))["services"]
+        self.bundle, self.directory, self.project = bundle, directory, unique("holdfast")
+        self.in_network = ["ip", "netns", "exec", self.project]
+        self.processes = {}
+        self.addresses = {
+            name: service.get("networks", {}).get("default", {}).get("ipv4_address", f"172.29.94.{130 + index}")
+            for index, (name, service) in enumerate(self.services.items()) if "network_mode" not in service}
+
+    def __enter__(self):
+        with contextlib.ExitStack() as stack:
+            for namespace in [self.project] + [f"{self.project}-{name}" for name in self.addresses]:
+                run("ip", "netns", "add", namespace)
+                stack.callback(run, "ip", "netns", "delete", namespace)
+                run("ip", "-n", namespace, "link", "set", "lo", "up")
+            run(*self.in_network, "sh", "-ec", "ip link add hub up type bridge; ip address add 172.29.94.1/24 dev hub")
+            for name, address in self.addresses.items():
+                namespace = f"{self.project}-{name}"
+                run(*self.in_network, "ip", "link", "add", name, "up", "master", "hub", "type", "veth",
+                    "peer", "eth0", "netns", namespace)
+                run("ip", "-n", namespace, "address", "add", address + "/24", "dev", "eth0")
+                run("ip", "-n", namespace, "link", "set", "eth0", "up")
+            (self.directory / "hosts").write_text(
+                "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in self.addresses.items()))
+            stack.callback(lambda: self.stop(*self.processes))
+            self.cleanup = stack.pop_all()
+        return self
+
+    def __exit__(self, *_):
+        self.cleanup.close()
+        for log in sorted(self.directory.glob("*/log")):
+            print(log.parent.name, *log.read_text().splitlines()[-15:], sep="\n")
+
+    def up(self, *names):
+        """Starts services, by default all, after those that they depend on."""
+        for name in names or self.services:
+            for other, rule in self.services[name].get("depends_on", {}).items():
+                self.up(other)
+                if rule["condition"] == "service_completed_successfully":
+                    assert self.processes[other].wait(120) == 0
+            if name not in self.processes:
+                (self.directory / name).mkdir(exist_ok=True)
+                command = self.proxy_command() if name == "proxy" else self.container_command(name)
+                with open(self.directory / name / "log", "ab") as log:
+                    self.processes[name] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def stop(self, *names):
+        """Sends SIGTERM, and returns the exit statuses."""
+        for name in names:
+            self.processes[name].terminate()
+        return [self.processes.pop(name).wait(60) for name in names]
+
+    def attempt(self, name, *command):
+        """Like `docker compose exec`. Returns the process, whatever its status."""
+        return subprocess.run(
+            [*self.crun, "exec", name, *command], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+
+    def is_healthy(self, name):
+        assert self.processes[name].poll() is None, f"{name} exited"
+        return self.attempt(name, *self.services[name]["healthcheck"]["test"][1:]).returncode == 0
+
+    @property
+    def crun(self):
+        return [*WITH_CGROUP2, "crun", "--root", self.directory / "crun", "--cgroup-manager=disabled"]
+
+    def proxy_command(self):
+        configuration = self.services["proxy"]["volumes"][0].split(":")[0]
+        return ["ip", "netns", "exec", f"{self.project}-proxy", "sh", "-ec",
+                f"mount --bind {self.directory}/hosts /etc/hosts; exec /usr/sbin/haproxy -db -f {configuration}"]
+
+    def container_command(self, name):
+        service, root = self.services[name], self.bundle / "rootfs"
+        assert service["cap_drop"] == ["ALL"]
+        spec = json.loads((self.bundle / "config.json").read_text())
+        spec |= {"root": {"path": str(root), "readonly": service["read_only"]}, "hostname": service.get("hostname", "")}
+        process = spec["process"]
+        process |= {"terminal": False, "capabilities": {}, "rlimits": [], "cwd": service.get("working_dir", "/"),
+                    "args": service.get("entrypoint", process["args"])}
+        process["env"] += [f"{key}={value}" for key, value in service.get("environment", {}).items()]
+        network = next(namespace for namespace in spec["linux"]["namespaces"] if namespace["type"] == "network")
+        network["path"] = f"/run/netns/{self.project}-{service.get('network_mode', name).removeprefix('service:')}"
+        spec["mounts"].append({"source": str(self.directory / "hosts"), "destination": "/etc/hosts", "options": ["bind"]})
+        for volume, destination, mode in (text.split(":") for text in service["volumes"]):
+            source = self.directory / f"volume-{volume}"
+            if not source.exists():
+                run("cp", "--archive", f"{root}{destination}", source)  # As Docker fills a new volume.
+            spec["mounts"].append({"source": str(source), "destination": destination, "options": ["bind", mode]})
+        (self.directory / name / "config.json").write_text(json.dumps(spec))
+        return [*self.crun, "run", "--bundle", self.directory / name, name]

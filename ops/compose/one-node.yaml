@@ -1,0 +1,19 @@
+# One node, at https://localhost:9401. See ops/guide/containers.md.
+
+services:
+  node1:
+    image: holdfast:0.1.0
+    hostname: node1
+    ports: ["9401:9401"]
+    volumes: ["node1:/var/lib/holdfast"]
+    restart: unless-stopped
+    stop_grace_period: 30s
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    healthcheck:
+      test: [CMD, curl, -fsS, "http://127.0.0.1:9101/readyz"]
+      interval: 5s
+
+volumes:
+  node1:
