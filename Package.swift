@@ -220,6 +220,12 @@ let all: [Target] = [
         "Cryptography FileClient IORuntime OrderedStorage Primitives SyncPlan"),
 
     module(
+        "Sources/Programs/Export",
+        """
+        Backup Catalog ChunkProtocol ChunkStore Consensus Cryptography IORuntime MetaNode
+        ObjectAccess OrderedStorage Primitives Wire
+        """),
+    module(
         "Sources/Programs/Node",
         """
         Backup CacheNode Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
@@ -230,8 +236,8 @@ let all: [Target] = [
     program(
         "Sources/Programs/holdfast",
         """
-        Backup CThumbnail Catalog ChunkStore Cryptography DriveAccess EdgeNode FileClient Formats
-        Gateway Health IORuntime Node OrderedStorage Primitives RocksStore Settings Signing
+        Backup CThumbnail Catalog ChunkStore Cryptography DriveAccess EdgeNode Export FileClient
+        Formats Gateway Health IORuntime Node OrderedStorage Primitives RocksStore Settings Signing
         StoreNode SyncAgent SyncPlan Telemetry
         """),
 
@@ -396,6 +402,12 @@ let all: [Target] = [
         """
         ChaosKit FileClient HTTPSyntax HTTPTransport Health IORuntime Linearizability Primitives
         TestSupport holdfast
+        """),
+    tests(
+        "Tests/Programs/ExportTests",
+        """
+        Catalog ClusterClient Consensus Cryptography Export Formats IORuntime MetaNode Node
+        OrderedStorage Primitives SimulatedAPI SimulatedRuntime Simulation Wire
         """),
     tests(
         "Tests/Programs/NodeTests",

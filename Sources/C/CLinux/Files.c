@@ -73,6 +73,7 @@ int holdfast_file_status(const char *path, bool follow, holdfast_status *status)
         .modified_seconds = found.st_mtim.tv_sec,
         .modified_nanoseconds = found.st_mtim.tv_nsec,
         .permissions = found.st_mode & 07777,
+        .device = found.st_dev,
     };
     return 0;
 }

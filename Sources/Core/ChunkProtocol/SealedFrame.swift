@@ -43,6 +43,15 @@ extension Array<SealedFrame> {
     /// The total encrypted length.
     package var sealedBytes: Int { self.reduce(0) { $0 + Int($1.sealedBytes) } }
 
+    /// Splits an encrypted chunk into its frames. If it is too short, so are the last frames.
+    package func slices(of sealed: [UInt8]) -> [ArraySlice<UInt8>] {
+        var rest = sealed[...]
+        return self.map { frame in
+            defer { rest = rest.dropFirst(Int(frame.sealedBytes)) }
+            return rest.prefix(Int(frame.sealedBytes))
+        }
+    }
+
     /// Returns the byte range of consecutive frames within the encrypted chunk.
     package func sealedRange(ofFrames run: Range<Int>) -> Range<Int> {
         let start = self[..<run.lowerBound].reduce(0) { $0 + Int($1.sealedBytes) }

@@ -34,9 +34,12 @@ package struct DataDirectory: Sendable {
     /// The data's markers are written before the identity's `begun` file, which lists the marked
     /// parts. After a crash in between, the next start recognizes the data and continues.
     ///
-    /// - Throws: `NodeError.foreignData` if the data belongs to another node, or `.dataGone` if
-    ///   data that existed is missing.
-    package func claim(_ files: any FileSystem) throws(NodeError) {
+    /// - Returns: Whether the node has lost its chunks. Unlike a vote, they can be copied from
+    ///   other nodes, so the node starts with an empty store.
+    /// - Throws: `NodeError.foreignData` if the data belongs to another node, `.dataGone` if
+    ///   metadata that existed is missing, or `.notMounted` if a part's disk is.
+    @discardableResult
+    package func claim(_ files: any FileSystem) throws(NodeError) -> Bool {
         let found: String?
         let begun: String?
         do throws(FileError) {
@@ -53,18 +56,35 @@ package struct DataDirectory: Sendable {
         do throws(FileError) {
             if found == nil { try files.replace(self.markerPath, with: Array(self.marker.utf8)) }
         } catch { throw .file("\(error)") }
-        for part in self.parts { try self.claim(part, isKnown: known.contains(part), files) }
-        let named = known + self.parts.filter { !known.contains($0) }
-        guard begun == nil || named != known else { return }
+        var hasLostChunks = false
+        var named = known
+        for part in self.parts {
+            if try self.claim(part, known: known, files) { hasLostChunks = true }
+            named.removeAll { $0 == part || $0 == Self.mounted(part) }
+            named.append(part)
+            if try self.isMounted(part, files) { named.append(Self.mounted(part)) }
+        }
+        guard begun == nil || named != known else { return hasLostChunks }
         do throws(FileError) {
             try files.replace(self.startedPath, with: Array(named.joined(separator: "\n").utf8))
         } catch { throw .file("\(error)") }
+        return hasLostChunks
     }
 
-    /// Verifies or creates the marker of one part.
+    /// The line of `begun` for a part that was on a file system of its own at the last start.
+    private static func mounted(_ part: String) -> String { part + " mounted" }
+
+    private func isMounted(_ part: String, _ files: any FileSystem) throws(NodeError) -> Bool {
+        do throws(FileError) {
+            guard let status = try files.status(self.directory + "/" + part) else { return false }
+            return try status.device != files.status(self.directory)?.device
+        } catch { throw .file("\(error)") }
+    }
+
+    /// Verifies or creates the marker of one part. Returns whether it replaces a lost one.
     private func claim(
-        _ part: String, isKnown: Bool, _ files: any FileSystem
-    ) throws(NodeError) {
+        _ part: String, known: [String], _ files: any FileSystem
+    ) throws(NodeError) -> Bool {
         let directory = self.directory + "/" + part
         let found: String?
         do throws(FileError) { found = try self.text(of: directory + "/node", files) } catch {
@@ -73,12 +93,16 @@ package struct DataDirectory: Sendable {
         if let found, found != self.marker {
             throw .foreignData(directory: directory, found: found, expected: self.marker)
         }
-        if found == nil, isKnown { throw .dataGone(directory: directory) }
-        guard found == nil else { return }
+        guard found == nil else { return false }
+        if known.contains(Self.mounted(part)), try !self.isMounted(part, files) {
+            throw .notMounted(directory: directory)
+        }
+        if known.contains(part), part != "chunks" { throw .dataGone(directory: directory) }
         do throws(FileError) {
             try files.makeDirectoryDurably(directory)
             try files.replace(directory + "/node", with: Array(self.marker.utf8))
         } catch { throw .file("\(error)") }
+        return known.contains(part)
     }
 
     /// Returns a file's content, or `nil` if it doesn't exist.

@@ -62,7 +62,7 @@ package final class Node: Sendable {
         let recoveries = startup.registry.counter(
             "holdfast_disk_failure_recoveries_total",
             help: "Automatic recoveries from a disk failure at startup.")
-        let failure = try await startup.openDataDirectory()
+        let (failure, hasLostChunks) = try await startup.openDataDirectory()
 
         let router = PeerRouter(
             startup.configuration, known: startup.security.known, registry: startup.registry)
@@ -83,7 +83,7 @@ package final class Node: Sendable {
             recoveries.add()
         }
 
-        let janitor = store.map { startup.makeJanitor($0, cluster) }
+        let janitor = store.map { startup.makeJanitor($0, cluster, refills: hasLostChunks) }
         router.serve(
             meta: meta, store: store.map { StoreNode(store: $0, janitor: janitor) },
             cluster: cluster)

@@ -84,8 +84,10 @@ extension NodeStartup {
         }
     }
 
-    func makeJanitor(_ store: ChunkStore, _ cluster: ClusterClient) -> Janitor {
+    func makeJanitor(_ store: ChunkStore, _ cluster: ClusterClient, refills: Bool) -> Janitor {
         var settings = self.options.janitor
+        // Until the check has reported them, the groups count the lost chunks as copies.
+        if refills { settings.firstHoldingsCheck = .seconds(1) }
         // The disk counts as full when another segment wouldn't fit beside the reserve.
         settings.lowSpaceBytes = self.options.reserveBytes + self.options.segmentBytes
         return Janitor(

@@ -52,22 +52,26 @@ struct NodeStartup: Sendable {
 
     /// Checks that the data directory belongs to this node, and loads the known peers.
     ///
-    /// - Returns: The disk failure that stopped the previous process, if there was one.
-    func openDataDirectory() async throws(NodeError) -> DiskFailureRecord? {
+    /// - Returns: The disk failure that stopped the previous process, if there was one, and whether
+    ///   the chunk directory was lost.
+    func openDataDirectory() async throws(NodeError) -> (DiskFailureRecord?, hasLostChunks: Bool) {
         let files = self.environment.files
-        let failure = try await self.environment.blocking(.disk) {
-            () throws(NodeError) -> DiskFailureRecord? in
+        let (failure, hasLostChunks) = try await self.environment.blocking(.disk) {
+            () throws(NodeError) -> (DiskFailureRecord?, Bool) in
             let failure = try self.data.pendingFailure(at: self.environment.wallClock, files)
-            try self.data.claim(files)
+            let hasLostChunks = try self.data.claim(files)
             try self.security.known.read(from: self.options.identityDirectory, files)
-            return failure
+            return (failure, hasLostChunks)
+        }
+        if hasLostChunks {
+            self.logger.warning("the chunk directory is empty: refilling it from the other nodes")
         }
         if let failure {
             self.logger.warning(
                 "recovering from a disk failure: verifying Raft logs and rescanning segments",
                 ["reason": failure.reason])
         }
-        return failure
+        return (failure, hasLostChunks)
     }
 
     func markRecovered(from failure: DiskFailureRecord) async throws(NodeError) {

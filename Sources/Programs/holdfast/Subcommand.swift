@@ -49,6 +49,7 @@ struct Subcommand: Sendable {
         TeamCommand.subcommand,
         AuditCommand.subcommand,
         BackupCommand.subcommand,
+        ExportCommand.subcommand,
         SlotsCommand.subcommand,
         CompletionCommand.subcommand,
     ]

@@ -59,14 +59,17 @@ package struct FileStatus: Sendable, Equatable {
     package var modified: Timestamp
     /// The POSIX permission bits.
     package var permissions: UInt16
+    /// Identifies the file system, until it is unmounted.
+    package var device: UInt64
     package init(
         isDirectory: Bool, sizeBytes: UInt64, modified: Timestamp = Timestamp(milliseconds: 0),
-        permissions: UInt16 = 0o644
+        permissions: UInt16 = 0o644, device: UInt64 = 0
     ) {
         self.isDirectory = isDirectory
         self.sizeBytes = sizeBytes
         self.modified = modified
         self.permissions = permissions
+        self.device = device
     }
 }
 

@@ -134,7 +134,8 @@ final class PosixFileSystem: FileSystem {
         let modified = found.modified_seconds * 1000 + found.modified_nanoseconds / 1_000_000
         return FileStatus(
             isDirectory: found.is_directory, sizeBytes: found.size_bytes,
-            modified: Timestamp(milliseconds: modified), permissions: found.permissions)
+            modified: Timestamp(milliseconds: modified), permissions: found.permissions,
+            device: found.device)
     }
 
     /// Returns the parent of a path, or `nil` if that is the root or the working directory.

@@ -29,13 +29,18 @@ final class RocksDatabase: @unchecked Sendable {
     private let unloggedWrites: OpaquePointer?
 
     /// Opens the database. With `isReadOnly`, it sees flushed data, and neither locks nor changes
-    /// the directory.
+    /// the directory. With `skipsDamage`, it opens despite corrupt log records and missing tables.
     init(
         _ directory: String, _ options: StoreOptions, cache: OpaquePointer,
-        isReadOnly: Bool = false
+        isReadOnly: Bool = false, skipsDamage: Bool = false
     ) throws(StoreError) {
         let rocksOptions = try makeRocksOptions(options, sharing: cache)
         defer { rocksdb_options_destroy(rocksOptions) }
+        if skipsDamage {
+            rocksdb_options_set_paranoid_checks(rocksOptions, 0)
+            rocksdb_options_set_wal_recovery_mode(
+                rocksOptions, Int32(rocksdb_skip_any_corrupted_records_recovery))
+        }
         var names = options.families.map(\.name)
         if !names.contains(Self.defaultFamily) { names.append(Self.defaultFamily) }
         var handles = [OpaquePointer?](repeating: nil, count: names.count)

@@ -194,4 +194,15 @@ package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
         return RocksStore(
             try RocksDatabase(directory, options, cache: self.cache, isReadOnly: true))
     }
+
+    /// Like `openReadOnly`, but leaves out the batches in corrupt parts of the write-ahead log.
+    /// Later batches are still applied, so the result need not be a state that the store ever had.
+    package func openDamaged(
+        _ directory: String, _ options: StoreOptions
+    ) throws(StoreError) -> any OrderedStore {
+        try options.check()
+        return RocksStore(
+            try RocksDatabase(
+                directory, options, cache: self.cache, isReadOnly: true, skipsDamage: true))
+    }
 }

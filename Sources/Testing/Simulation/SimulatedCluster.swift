@@ -274,7 +274,7 @@ extension NodeError {
     fileprivate var isTransient: Bool {
         switch self {
         case .file, .store, .cannotListen, .stopped: true
-        case .identity, .foreignData, .dataGone, .damaged, .diskFailing: false
+        case .identity, .foreignData, .dataGone, .notMounted, .damaged, .diskFailing: false
         }
     }
 }

@@ -29,22 +29,32 @@ import Testing
             parts: ["meta", "chunks"])
     }
 
-    @Test func `a missing role directory is not mistaken for a first start`() throws {
+    @Test func `missing metadata is not mistaken for a first start`() throws {
         let disk = try self.disk()
         let data = try self.withParts()
         try data.claim(disk.files)
+        try disk.files.removeTree("/data/meta")
+        #expect(throws: NodeError.dataGone(directory: "/data/meta")) { try data.claim(disk.files) }
+        try disk.files.makeDirectory("/data/meta")
+        #expect(throws: NodeError.dataGone(directory: "/data/meta")) { try data.claim(disk.files) }
+    }
+
+    @Test func `a lost chunk directory is replaced, and reported once`() throws {
+        let disk = try self.disk()
+        let data = try self.withParts()
+        #expect(try !data.claim(disk.files))
+        try disk.files.removeTree("/data/chunks")
+        #expect(try data.claim(disk.files))
+        #expect(try !data.claim(disk.files))
+    }
+
+    @Test func `chunks are not refilled into the mount point of a missing disk`() throws {
+        let disk = try self.disk()
+        let data = try self.withParts()
         try data.claim(disk.files)
-        for part in ["meta", "chunks"] {
-            try disk.files.removeTree("/data/\(part)")
-            #expect(throws: NodeError.dataGone(directory: "/data/\(part)")) {
-                try data.claim(disk.files)
-            }
-            // An unmounted file system looks like this.
-            try disk.files.makeDirectory("/data/\(part)")
-            #expect(throws: NodeError.dataGone(directory: "/data/\(part)")) {
-                try data.claim(disk.files)
-            }
-            try disk.files.replace("/data/\(part)/node", with: Array(self.ours.utf8))
+        try disk.files.replace("/identity/begun", with: Array("meta\nchunks\nchunks mounted".utf8))
+        try disk.files.remove("/data/chunks/node")
+        #expect(throws: NodeError.notMounted(directory: "/data/chunks")) {
             try data.claim(disk.files)
         }
     }
@@ -71,8 +81,8 @@ import Testing
             #expect(try disk.files.contents(of: "/data/\(part)/node") == Array(self.ours.utf8))
         }
         try self.withParts().claim(disk.files)
-        try disk.files.removeTree("/data/chunks")
-        #expect(throws: NodeError.dataGone(directory: "/data/chunks")) {
+        try disk.files.removeTree("/data/meta")
+        #expect(throws: NodeError.dataGone(directory: "/data/meta")) {
             try self.withParts().claim(disk.files)
         }
     }

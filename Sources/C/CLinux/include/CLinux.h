@@ -102,6 +102,7 @@ typedef struct {
     int64_t modified_seconds;
     int64_t modified_nanoseconds;
     uint16_t permissions;
+    uint64_t device;
 } holdfast_status;
 
 /// Calls stat(2) if `follow` is set, and lstat(2) otherwise.

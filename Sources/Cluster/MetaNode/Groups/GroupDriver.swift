@@ -232,17 +232,7 @@ extension GroupState {
         for entry in entries {
             invariant(entry.index == run.through.next, "entries are applied without a gap")
             do throws(StoreError) {
-                let result =
-                    switch entry.kind {
-                    case .noop, .command:
-                        try self.catalog.apply(
-                            payload: entry.payload, at: entry.index, term: entry.term,
-                            reading: self.store)
-                    case .configuration:
-                        try self.catalog.applyConfiguration(
-                            entry.payload, at: entry.index, term: entry.term,
-                            reading: self.store)
-                    }
+                let result = try self.catalog.apply(entry, reading: self.store)
                 try self.store.write(result.batch, .unlogged)
                 self.watch.note(result.batch)
                 run.batchBytes += result.batch.sizeBytes
@@ -259,5 +249,21 @@ extension GroupState {
             run.through = entry.index
         }
         return run
+    }
+}
+
+extension Catalog {
+    /// Applies a Raft entry of any kind. `reader` is the state after the previous entry.
+    package func apply(_ entry: Entry, reading reader: any OrderedReader) throws(StoreError)
+        -> Applied
+    {
+        switch entry.kind {
+        case .noop, .command:
+            try self.apply(
+                payload: entry.payload, at: entry.index, term: entry.term, reading: reader)
+        case .configuration:
+            try self.applyConfiguration(
+                entry.payload, at: entry.index, term: entry.term, reading: reader)
+        }
     }
 }

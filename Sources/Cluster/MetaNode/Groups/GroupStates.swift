@@ -33,6 +33,14 @@ package struct GroupState: Sendable {
     static func name(of group: GroupID, _ generation: UInt64) -> String {
         "\(group)-\(generation)"
     }
+
+    /// Parses the name of a state's directory.
+    package static func parse(name: String) -> (group: GroupID, generation: UInt64)? {
+        let parts = name.splitBytes(separator: "-")
+        guard parts.count == 2, let group = UInt32(parts[0]), let generation = UInt64(parts[1])
+        else { return nil }
+        return (GroupID(group), generation)
+    }
 }
 
 /// Thread-safe access to the states of a node's groups. A state can be replaced or removed at any

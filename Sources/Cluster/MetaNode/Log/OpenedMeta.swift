@@ -171,7 +171,7 @@ extension GroupState {
             invalidationsKept: settings.log.invalidationsKept)
     }
 
-    static let options = StoreOptions(
+    package static let options = StoreOptions(
         families: CatalogFamilies.all, isLogged: false, cacheBytes: MetaSettings.cacheBytes)
 }
 

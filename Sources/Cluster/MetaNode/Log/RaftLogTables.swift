@@ -158,12 +158,17 @@ package struct RaftLogTables: Sendable {
 
     /// Returns the anchor of a stored entry, or `nil` if it is absent. Blocking.
     package func anchor(of index: LogIndex, in group: GroupID) throws(Failure) -> LogAnchor? {
+        try self.entry(at: index, in: group)?.anchor
+    }
+
+    /// Returns a stored entry without verifying its chain hash, or `nil` if it is absent. Blocking.
+    package func entry(at index: LogIndex, in group: GroupID) throws(Failure) -> Entry? {
         let value: [UInt8]?
         do throws(StoreError) {
             value = try self.store.get(Self.log, Self.key(group, index))
         } catch { throw .store(error) }
         guard let value else { return nil }
-        do throws(FormatError) { return try Self.entry(at: index, from: value).anchor } catch {
+        do throws(FormatError) { return try Self.entry(at: index, from: value) } catch {
             throw .damaged(group: group, "entry \(index) cannot be read: \(error)")
         }
     }

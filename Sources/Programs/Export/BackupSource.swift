@@ -1,0 +1,89 @@
+import Backup
+import Catalog
+import ChunkProtocol
+import IORuntime
+import OrderedStorage
+import Primitives
+import Synchronization
+
+/// One backup. Its rows are copied to temporary stores, because an export reads them in no
+/// particular order.
+final class BackupSource: ExportSource {
+    let groups: [GroupID: any OrderedReader]
+    private let reader: BackupReader
+    private let report: FileExport.Report
+    private let consecutiveFailures = Atomic(0)
+
+    /// The number of failed reads in a row at which the storage counts as unreachable.
+    private static let maxFailures = 32
+
+    init(
+        _ reader: BackupReader, scratch target: ExportTarget, in environment: any Environment,
+        report: @escaping FileExport.Report
+    ) async throws(ExportError) {
+        let ids = reader.backup.groups.map(\.id)
+        let stores = try await environment.blocking(.disk) { () throws(ExportError) in
+            try ids.map { id throws(ExportError) in
+                try target.scratchStore("group-\(id)", families: CatalogFamilies.all)
+            }
+        }
+        self.groups = Dictionary(zip(ids, stores)) { first, _ in first }
+        self.reader = reader
+        self.report = report
+        for (group, store) in zip(reader.backup.groups, stores) {
+            for family in CatalogFamilies.all {
+                try await self.load(family, of: group, into: store, environment)
+            }
+        }
+    }
+
+    private func load(
+        _ family: Family, of group: BackupRecord.Group, into store: any OrderedStore,
+        _ environment: any Environment
+    ) async throws(ExportError) {
+        let what = "some rows of group \(group.id)"
+        var cursor: RowCursor
+        do throws(BackupError) { cursor = try await self.reader.rows(of: group, in: family) } catch
+        {
+            return try self.skip(what, after: error)
+        }
+        while true {
+            self.report(.reading("the rows of group \(group.id)"))
+            var batch = WriteBatch()
+            do throws(BackupError) {
+                guard let rows = try await cursor.next() else { return }
+                self.consecutiveFailures.store(0, ordering: .relaxed)
+                for row in rows { batch.put(family, row.key, row.value) }
+            } catch { try self.skip(what, after: error) }
+            guard !batch.isEmpty else { continue }
+            do throws(StoreError) {
+                try await environment.blocking(.disk) { [batch] () throws(StoreError) in
+                    try store.write(batch, .unlogged)
+                }
+            } catch { throw .scratch(error) }
+        }
+    }
+
+    func copy(
+        _ number: Int, of chunk: ChunkName
+    ) async throws(ExportError) -> [ArraySlice<UInt8>]? {
+        guard number == 0 else { return nil }
+        do throws(BackupError) {
+            let sealed = try await self.reader.chunk(chunk)
+            self.consecutiveFailures.store(0, ordering: .relaxed)
+            return sealed.frames.slices(of: sealed.bytes)
+        } catch {
+            try self.skip("chunk \(chunk)", after: error)
+            return nil
+        }
+    }
+
+    private func skip(_ what: String, after error: BackupError) throws(ExportError) {
+        if case .storage = error,
+            self.consecutiveFailures.add(1, ordering: .relaxed).newValue >= Self.maxFailures
+        {
+            throw .backup(error)
+        }
+        self.report(.unreadable(what, reason: "\(error)"))
+    }
+}

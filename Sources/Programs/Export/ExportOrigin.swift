@@ -1,0 +1,57 @@
+import Backup
+import Cryptography
+import IORuntime
+import OrderedStorage
+
+/// What an operator exports from.
+package enum ExportOrigin: Sendable {
+    case nodes([String], MasterKeyRing, open: StoppedNodes.Opener)
+    case backup(BackupReader)
+
+    /// Writes the current files to a new or empty directory.
+    ///
+    /// - Parameters:
+    ///   - names: The drives and buckets to export, or none to export all.
+    ///   - stores: Opens temporary stores inside `directory`.
+    package func export(
+        to directory: String, only names: [String] = [], in environment: any Environment,
+        stores: any StoreFactory, report: @escaping FileExport.Report
+    ) async throws(ExportError) {
+        let target = try await environment.blocking(.disk) { () throws(ExportError) in
+            try ExportTarget(directory, stores: stores, in: environment)
+        }
+        var failure: ExportError?
+        do throws(ExportError) {
+            let source = try await self.open(target, environment, report)
+            try await FileExport(
+                source, to: target, masterKeys: self.masterKeys, in: environment, report: report
+            ).run(only: names)
+        } catch { failure = error }
+        do throws(FileError) {
+            try await environment.blocking(.disk) { () throws(FileError) in try target.close() }
+        } catch { failure = failure ?? .file(error) }
+        if let failure { throw failure }
+    }
+
+    private var masterKeys: MasterKeyRing {
+        switch self {
+        case .nodes(_, let keys, _): keys
+        case .backup(let reader): reader.backup.masterKeys
+        }
+    }
+
+    private func open(
+        _ target: ExportTarget, _ environment: any Environment,
+        _ report: @escaping FileExport.Report
+    ) async throws(ExportError) -> any ExportSource {
+        switch self {
+        case .nodes(let directories, _, let open):
+            try await environment.blocking(.disk) { () throws(ExportError) in
+                try StoppedNodes(
+                    directories, open: open, scratch: target, in: environment, report: report)
+            }
+        case .backup(let reader):
+            try await BackupSource(reader, scratch: target, in: environment, report: report)
+        }
+    }
+}

@@ -1,0 +1,200 @@
+// Export writes the current files of all drives and buckets to a directory, without a running
+// cluster. Start with `ExportOrigin`, which runs a `FileExport`. That reads an `ExportSource`:
+// `StoppedNodes`, whose logs `ReplayedGroup` replays, or `BackupSource`. `FileWalk` lists the
+// files, `FileContent` decrypts them, and `ExportTarget` places them. Damage is reported and
+// skipped, and only an error of the target or an unreachable source ends an export.
+
+import Backup
+import Catalog
+import Cryptography
+import IORuntime
+import MetaNode
+import OrderedStorage
+import Primitives
+
+/// The rows and chunks of a cluster.
+protocol ExportSource: Sendable {
+    /// The state of each group that was found.
+    var groups: [GroupID: any OrderedReader] { get }
+
+    /// Returns the encrypted frames of one copy of a chunk. They may be corrupt or incomplete.
+    ///
+    /// - Parameter number: Which copy to read, counting from 0.
+    /// - Returns: `nil` if there are no more copies.
+    func copy(_ number: Int, of chunk: ChunkName) async throws(ExportError) -> [ArraySlice<UInt8>]?
+}
+
+/// What an export reports while it runs. Paths are relative to the target.
+package enum ExportEvent: Equatable, Sendable {
+    /// Progress in reading the source, before any file is written.
+    case reading(String)
+    /// The last entry in a group's state. Later changes to its drives and buckets are missing.
+    case reached(GroupID, LogIndex, Timestamp)
+    case wrote(bytes: Int)
+    case exported
+    /// A file is complete, but its name can't be used in the target.
+    case renamed(String, to: String)
+    /// Something couldn't be read, so files may be missing or out of date.
+    case unreadable(String, reason: String)
+}
+
+/// An error that ends an export.
+package enum ExportError: Error, Equatable, Sendable, CustomStringConvertible {
+    case notEmpty(directory: String)
+    case noNode(directory: String)
+    case inUse(directory: String)
+    case differentClusters(String, String)
+    case noMetadata
+    case file(FileError)
+    /// The temporary store in the target has failed.
+    case scratch(StoreError)
+    case backup(BackupError)
+
+    package var description: String {
+        switch self {
+        case .notEmpty(let directory): "\(directory) is not empty; export into a new directory"
+        case .noNode(let directory):
+            "\(directory) is not a node's data directory: it contains neither meta nor chunks"
+        case .inUse(let directory): "\(directory) is in use; stop the node first"
+        case .differentClusters(let first, let second):
+            "\(first) and \(second) belong to different clusters"
+        case .noMetadata:
+            "none of these directories has metadata; add that of a meta node, or use a backup"
+        case .file(let error): "\(error)"
+        case .scratch(let error): "cannot use the temporary store: \(error)"
+        case .backup(let error): "\(error)"
+        }
+    }
+}
+
+/// One run of `holdfast export`.
+package struct FileExport: Sendable {
+    package typealias Report = @Sendable (ExportEvent) -> Void
+
+    let source: any ExportSource
+    let target: ExportTarget
+    let environment: any Environment
+    let report: Report
+    private let masterKeys: MasterKeyRing
+
+    /// The number of files that are listed, and later synced, together.
+    private static let filesPerPage = 4096
+    /// The number of files written at once. Each needs twice a chunk's size in memory.
+    private static let maxConcurrentFiles = 4
+
+    init(
+        _ source: any ExportSource, to target: ExportTarget, masterKeys: MasterKeyRing,
+        in environment: any Environment, report: @escaping Report
+    ) {
+        self.source = source
+        self.target = target
+        self.masterKeys = masterKeys
+        self.environment = environment
+        self.report = report
+    }
+
+    /// Writes the files durably.
+    ///
+    /// - Parameter names: The drives and buckets to export, or none to export all.
+    func run(only names: [String]) async throws(ExportError) {
+        let found = await self.environment.blocking(.disk) {
+            SurvivingGroups(self.source.groups, report: self.report).buckets()
+        }
+        for name in names where !found.contains(where: { $0.bucket.name.text == name }) {
+            self.report(.unreadable(name, reason: "no such drive or bucket"))
+        }
+        for (bucket, state) in found where names.isEmpty || names.contains(bucket.name.text) {
+            try await self.export(bucket, from: state)
+        }
+    }
+
+    private func export(_ bucket: Bucket, from state: any OrderedReader) async throws(ExportError) {
+        var walk = FileWalk(bucket, in: state, report: self.report)
+        guard let key = self.key(of: bucket, at: walk.root) else { return }
+        let content = FileContent(bucket.name, key: key, in: CatalogView(state), for: self)
+        while !walk.isFinished {
+            let page: [FileWalk.Entry]
+            (page, walk) = await self.environment.blocking(.disk) { [walk] in
+                var rest = walk
+                let page = rest.next(limit: Self.filesPerPage)
+                return (page, rest)
+            }
+            try await self.export(page, content)
+            try await self.onTarget { () throws(FileError) in try self.target.sync() }
+        }
+    }
+
+    private func key(of bucket: Bucket, at path: [UInt8]) -> SymmetricKey? {
+        do throws(UnwrapError) {
+            let bytes = try self.masterKeys.unwrap(
+                bucket.wrappedKey, context: MetaSecrets.Context.bucket(bucket.name))
+            guard let key = SymmetricKey(bytes: bytes) else { throw .damaged }
+            return key
+        } catch {
+            self.report(.unreadable(path.text, reason: "cannot decrypt its key: \(error)"))
+            return nil
+        }
+    }
+
+    private func export(_ page: [FileWalk.Entry], _ content: FileContent) async throws(ExportError)
+    {
+        let failure = await withTaskGroup(of: ExportError?.self) { group -> ExportError? in
+            for (number, entry) in page.enumerated() {
+                if number >= Self.maxConcurrentFiles, let failure = await group.next() ?? nil {
+                    return failure
+                }
+                group.addTask {
+                    do throws(ExportError) { try await self.export(entry, number, content) } catch {
+                        return error
+                    }
+                    return nil
+                }
+            }
+            for await case let failure? in group { return failure }
+            return nil
+        }
+        if let failure { throw failure }
+    }
+
+    /// - Parameter number: Distinguishes the temporary files of a page.
+    private func export(
+        _ entry: FileWalk.Entry, _ number: Int, _ content: FileContent
+    ) async throws(ExportError) {
+        let (target, path) = (self.target, entry.path)
+        guard let stored = entry.file else {
+            do throws(ExportError) {
+                try await self.onTarget { () throws(FileError) in try target.createFolders(path) }
+            } catch { self.report(.unreadable(path.text, reason: "cannot create it: \(error)")) }
+            return
+        }
+        let draft = try await self.onTarget { () throws(FileError) in try target.draft(number) }
+        defer { draft.file.close() }
+        let damage = try await content.write(stored.head, to: draft.file)
+        let events = try await self.onTarget { () throws(FileError) -> [ExportEvent] in
+            guard let damage else {
+                let renamed = try target.place(draft, as: stored, at: path)
+                return [.exported] + (renamed.map { [.renamed(path.text, to: $0.text)] } ?? [])
+            }
+            let kept = try target.keepIncomplete(draft, of: stored, at: path)
+            let rest = kept.map { "; the rest is in \($0.text)" } ?? ""
+            return [.unreadable(path.text, reason: damage + rest)]
+        }
+        events.forEach(self.report)
+    }
+
+    /// Runs blocking work on the target's files.
+    func onTarget<Value: Sendable>(
+        _ work: @escaping @Sendable () throws(FileError) -> Value
+    ) async throws(ExportError) -> Value {
+        do throws(FileError) {
+            return try await self.environment.blocking(.disk, throwing: work)
+        } catch {
+            throw .file(error)
+        }
+    }
+}
+
+extension [UInt8] {
+    /// A path as it is reported.
+    var text: String { String(decoding: self, as: UTF8.self) }
+}

@@ -1,0 +1,197 @@
+import ChunkStore
+import IORuntime
+import MetaNode
+import OrderedStorage
+import Primitives
+
+/// The data directories of stopped nodes, which are only read.
+///
+/// The stores' indexes may be stale or corrupt, so the chunks are located by reading the header of
+/// every record.
+package struct StoppedNodes: ExportSource {
+    /// Opens a store without changing it. See `RocksStoreFactory.openDamaged`.
+    package typealias Opener =
+        @Sendable (_ directory: String, StoreOptions, _ skipsDamage: Bool) throws(StoreError) ->
+        any OrderedStore
+
+    private(set) var groups: [GroupID: any OrderedReader] = [:]
+    private let environment: any Environment
+    private let report: FileExport.Report
+    /// Has a key for each record: chunk name, position in `chunkStores`, segment and offset.
+    private let locations: any OrderedStore
+    private var chunkStores: [StoppedStore] = []
+    /// Keeps the nodes from starting until this value is released.
+    private var locks: [any File] = []
+
+    private static let family = Family(index: 0, name: "locations")
+
+    /// Replays the logs and locates the chunks. Blocking.
+    ///
+    /// - Throws: `ExportError` if the directories aren't those of one cluster's stopped nodes.
+    ///   Damage is reported instead.
+    init(
+        _ directories: [String], open: Opener, scratch target: ExportTarget,
+        in environment: any Environment, report: @escaping FileExport.Report
+    ) throws(ExportError) {
+        self.environment = environment
+        self.report = report
+        self.locations = try target.scratchStore("chunks", families: [Self.family])
+        try self.check(directories)
+        self.replay(directories.map { $0 + "/meta" }, open)
+        guard !self.groups.isEmpty else { throw .noMetadata }
+        for directory in directories { try self.locateChunks(in: directory + "/chunks") }
+    }
+
+    private mutating func check(_ directories: [String]) throws(ExportError) {
+        let files = self.environment.files
+        var first: (directory: String, cluster: String)?
+        for directory in directories {
+            let names: [String]
+            var (marker, isLocked): ([UInt8], Bool) = ([], false)
+            do throws(FileError) {
+                names = try files.list(directory)
+                if names.contains("node") { marker = try files.contents(of: directory + "/node") }
+                if try files.status(directory + "/chunks/lock") != nil {
+                    let lock = try files.open(directory + "/chunks/lock", .read)
+                    self.locks.append(lock)
+                    isLocked = try !lock.tryLock()
+                }
+            } catch { throw .file(error) }
+            guard names.contains("meta") || names.contains("chunks") else {
+                throw .noNode(directory: directory)
+            }
+            if isLocked { throw .inUse(directory: directory) }
+            // The marker reads "cluster ID node ID".
+            guard let cluster = marker.text.splitBytes(separator: " ").dropFirst().first else {
+                continue
+            }
+            if let first, first.cluster != cluster {
+                throw .differentClusters(first.directory, directory)
+            }
+            first = (directory, String(cluster))
+        }
+    }
+
+    // MARK: Metadata
+
+    private mutating func replay(_ directories: [String], _ open: Opener) {
+        var logs: [RaftLogTables] = []
+        var states: [GroupID: [any OrderedReader]] = [:]
+        for directory in directories where !self.list(directory).isEmpty {
+            self.report(.reading(directory))
+            let log = self.openLog(directory + "/raft", open)
+            if let log { logs.append(log) }
+            for name in self.list(directory + "/state") {
+                guard let (group, generation) = GroupState.parse(name: name) else { continue }
+                let path = "\(directory)/state/\(name)"
+                states[group, default: []] += []
+                guard log?.mayUse(generation, of: group) ?? true else { continue }
+                do throws(StoreError) {
+                    states[group, default: []].append(try open(path, GroupState.options, true))
+                } catch { self.report(.unreadable(path, reason: "\(error)")) }
+            }
+        }
+        for group in Set(states.keys).union(logs.flatMap(\.groups)).sorted() {
+            self.report(.reading("the log of group \(group)"))
+            let replayed = ReplayedGroup(group, states: states[group] ?? [], logs: logs)
+            self.groups[group] = replayed.state
+            if let reason = replayed.shortfall {
+                self.report(.unreadable("the last changes of group \(group)", reason: reason))
+            }
+        }
+    }
+
+    /// Tries without skipping first. Damage at the end of a log takes the record of that end with
+    /// it, so the replay couldn't notice it.
+    private func openLog(_ path: String, _ open: Opener) -> RaftLogTables? {
+        guard !self.list(path).isEmpty else {
+            self.report(.unreadable(path, reason: "the Raft log is missing"))
+            return nil
+        }
+        for skipsDamage in [false, true] {
+            do throws(StoreError) {
+                return RaftLogTables(store: try open(path, RaftLogTables.options, skipsDamage))
+            } catch {
+                self.report(.unreadable((skipsDamage ? "" : "part of ") + path, reason: "\(error)"))
+            }
+        }
+        return nil
+    }
+
+    /// Returns the names in a directory, or none if it is missing or unreadable.
+    private func list(_ directory: String) -> [String] {
+        do throws(FileError) { return try self.environment.files.list(directory) } catch {
+            if case .notFound = error { return [] }
+            self.report(.unreadable(directory, reason: "\(error)"))
+            return []
+        }
+    }
+
+    // MARK: Chunks
+
+    private mutating func locateChunks(in directory: String) throws(ExportError) {
+        let store = StoppedStore(directory, self.environment.files)
+        let segments: [UInt64]
+        do throws(FileError) { segments = try store.segments() } catch {
+            if case .notFound = error { return }
+            return self.report(.unreadable(directory, reason: "\(error)"))
+        }
+        for (position, segment) in segments.enumerated() {
+            self.report(.reading("segment \(position + 1) of \(segments.count) in \(directory)"))
+            var batch = WriteBatch()
+            do throws(FileError) {
+                for (name, offset) in try store.chunks(in: segment) {
+                    let place = [UInt64(self.chunkStores.count), segment, offset]
+                    batch.put(Self.family, Self.key(name, place), [])
+                }
+            } catch { self.report(.unreadable("a segment", reason: "\(error)")) }
+            guard !batch.isEmpty else { continue }
+            do throws(StoreError) { try self.locations.write(batch, .unlogged) } catch {
+                throw .scratch(error)
+            }
+        }
+        self.chunkStores.append(store)
+    }
+
+    private static func key(_ name: ChunkName, _ place: [UInt64] = []) -> [UInt8] {
+        var writer = ByteWriter(capacity: 40)
+        for number in [name.incarnation, name.counter] + place { writer.writeBigEndian(number) }
+        return writer.bytes
+    }
+
+    func copy(
+        _ number: Int, of chunk: ChunkName
+    ) async throws(ExportError) -> [ArraySlice<UInt8>]? {
+        try await self.environment.blocking(.disk) { () throws(ExportError) in
+            let prefix = Self.key(chunk)
+            var pair: KeyValue?
+            do throws(StoreError) {
+                let cursor = self.locations.scan(Self.family, KeyRange(prefix: prefix))
+                for _ in 0...number { pair = try cursor.next() }
+            } catch { throw .scratch(error) }
+            guard let pair else { return nil }
+            let place = stride(from: prefix.count, to: pair.key.count, by: 8).map { start in
+                pair.key[start..<start + 8].reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+            }
+            // The file is reported if no other copy makes up for this one.
+            do throws(FileError) {
+                return try self.chunkStores[Int(place[0])].frames(at: place[2], in: place[1])
+            } catch { return [] }
+        }
+    }
+}
+
+extension RaftLogTables {
+    /// The groups that have a log, or none if that is unreadable.
+    fileprivate var groups: [GroupID] {
+        do { return Array(try self.allMetadata().keys) } catch { return [] }
+    }
+
+    /// Returns `false` for a state that the replica is known to have rejected as diverged.
+    fileprivate func mayUse(_ generation: UInt64, of group: GroupID) -> Bool {
+        do {
+            guard let metadata = try self.metadata(of: group) else { return true }
+            return !metadata.isStateRejected || generation > metadata.stateGeneration
+        } catch { return true }
+    }
+}
