@@ -7,6 +7,10 @@ import Telemetry
 ///
 /// A line has nothing from the request's query, headers or body, where credentials are.
 package struct AccessLog: Sendable {
+    /// Lines are cut at 4 KiB, so a client could otherwise push its name off the end.
+    private static let maxPathBytes = 1_000
+    private static let maxTextBytes = 200
+
     private let logger: Logger
     private let level: LogLevel
 
@@ -26,13 +30,16 @@ package struct AccessLog: Sendable {
         let (head, prefix) = (exchange.head, String(decoding: exchange.bucketPrefix, as: UTF8.self))
         var fields = [
             ("request", exchange.id.text), ("client", exchange.clientAddress),
-            ("user", exchange.user ?? "-"), ("method", head.method.description),
-            ("path", prefix + head.redactedPath),
+            ("user", exchange.user ?? "-"),
+            ("method", head.method.description.prefix(bytes: Self.maxTextBytes)),
+            ("path", (prefix + head.redactedPath).prefix(bytes: Self.maxPathBytes)),
             ("status", String((exchange.status ?? .internalError).rawValue)),
             ("received", String(exchange.receivedBytes)), ("sent", String(exchange.sentBytes)),
             ("microseconds", String(span.wholeNanoseconds / 1_000)),
         ]
-        if let cause = exchange.cause { fields.append(("cause", cause)) }
+        if let cause = exchange.cause {
+            fields.append(("cause", cause.prefix(bytes: Self.maxTextBytes)))
+        }
         if let peer = exchange.cacheNode { fields.append(("via", peer.node.description)) }
         if let cache = cache() { fields.append(("cache", cache)) }
         self.logger.write(self.level, "request", fields)

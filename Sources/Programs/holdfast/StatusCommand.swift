@@ -5,7 +5,7 @@ import Settings
 
 enum StatusCommand {
     static let subcommand = Subcommand(
-        name: "status", summary: "show the cluster's health, and what to do about it",
+        name: "status", summary: "show the cluster's health; change a node's log level",
         help: """
             Usage: holdfast status [--dir DIR | --admin HOST:PORT,…]
 

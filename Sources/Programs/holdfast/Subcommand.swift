@@ -37,6 +37,7 @@ struct Subcommand: Sendable {
         LoginCommand.subcommand,
         LoginCommand.logout,
         StatusCommand.subcommand,
+        LogLevelCommand.subcommand,
         ScrubCommand.subcommand,
         VerifyCommand.subcommand,
         ServerCommand.subcommand,

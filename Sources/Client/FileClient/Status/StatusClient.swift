@@ -94,6 +94,17 @@ package struct StatusClient: Sendable {
         _ = try await self.send(.delete, "/cache", to: address)
     }
 
+    /// Returns a node's log level.
+    ///
+    /// - Parameter level: The name of a level to set first, which works only on this machine.
+    package func logLevel(at address: SocketAddress, set level: String?)
+        async throws(NodeStatusError) -> String
+    {
+        if let level { _ = try await self.send(.put, "/log-level?\(level)", to: address) }
+        let line = try await self.send(.get, "/log-level", to: address)
+        return String(decoding: line.dropLast(), as: UTF8.self)
+    }
+
     private func send(
         _ method: Method, _ path: String, to address: SocketAddress
     ) async throws(NodeStatusError) -> [UInt8] {

@@ -1,0 +1,44 @@
+import FileClient
+import IORuntime
+import Settings
+import Telemetry
+
+/// `holdfast log-level`: shows or changes the log level of running nodes.
+enum LogLevelCommand {
+    static let subcommand = Subcommand(
+        name: "log-level", summary: StatusCommand.subcommand.summary,
+        help: """
+            Usage: holdfast log-level [debug|info|warning|error] [OPTIONS]
+
+            Show the log level of this machine's node, or change it until the node's next
+            start. It needs no quorum. At debug, every request is logged too.
+
+              --dir DIR       the node's or the cluster's directory, if not the default
+              --admin LIST    admin addresses instead (or HOLDFAST_ADMIN). A node accepts
+                              changes only from its own machine
+              --config FILE   read settings from FILE (or HOLDFAST_CONFIG)
+
+            """,
+        verbs: LogLevel.allCases.map(\.name),
+        parser: OptionParser(
+            values: ["dir", "admin", "config"], operands: 0...1, operandName: "LEVEL"),
+        run: { options, environment async throws(CommandError) in
+            let level = options.operands.first
+            if let level, LogLevel(name: level) == nil {
+                throw .usage("unknown level '\(level)'; expected debug, info, warning or error")
+            }
+            let client = StatusClient(environment, loop: environment.loops[0])
+            var status = ExitStatus.success
+            for address in try await options.adminAddresses(in: environment) {
+                do throws(NodeStatusError) {
+                    OutputLine.write(
+                        "\(address): \(try await client.logLevel(at: address, set: level))")
+                } catch {
+                    let hint = error == .refused(status: 403) ? "; run this on its machine" : ""
+                    ErrorLine.write("\(address): \(error)\(hint)")
+                    status = ExitStatus.failure
+                }
+            }
+            return status
+        })
+}

@@ -1,0 +1,42 @@
+"""`holdfast log-level` and `holdfast scrub`."""
+
+import urllib.error
+import urllib.request
+
+import pytest
+
+from support.cluster import Cluster, wait_for
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("logs") / "run", nodes=1) as node:
+        yield node
+
+
+def test_the_log_level_changes_without_a_restart(node):
+    def request_id():
+        with pytest.raises(urllib.error.HTTPError) as refusal:
+            urllib.request.urlopen(node.url() + "/v1/me", timeout=10)
+        return refusal.value.headers["x-amz-request-id"]
+
+    log, admin = node.directory / "node-1/log", node.setting(1, "admin")
+    unlogged = request_id()
+    assert node.admin("log-level") == f"{admin}: info"
+    assert node.admin("log-level", "debug") == f"{admin}: debug"
+    logged = request_id()
+    wait_for("the request is logged", lambda: f"request={logged}" in log.read_text())
+    assert unlogged not in log.read_text()
+    assert "unknown level" in node.admin("log-level", "loud", fails=True)
+
+    from_a_web_page = urllib.request.Request(
+        f"http://{admin}/log-level?error", method="PUT", headers={"Origin": "https://example.com"})
+    with pytest.raises(urllib.error.HTTPError, match="403"):
+        urllib.request.urlopen(from_a_web_page, timeout=10)
+
+
+def test_a_scrub_reports_each_store(node):
+    result = node.admin("scrub")
+    assert result.startswith("node 1: last scrub finished") and result.endswith(" 0 bad")
+    assert node.admin("scrub", "status", "--node", "1") == result
+    assert "9" in node.admin("scrub", "--node", "9", fails=True)
