@@ -92,12 +92,13 @@ final class ExportTarget: Sendable {
         let (head, details) = (stored.head, stored.details)
         if details.isSymbolicLink, head.size <= Self.maxLinkBytes {
             try self.turnIntoLink(draft, sizeBytes: Int(head.size))
-        } else if details.isExecutable {
-            try self.tree.setExecutable(draft.path, true)
         }
-        try self.tree.setModified(
-            draft.path,
-            nanoseconds: details.modifiedNanoseconds ?? head.modified.milliseconds &* 1_000_000)
+        let modified = details.modifiedNanoseconds ?? head.modified.milliseconds &* 1_000_000
+        // A file system without times or permissions must not end the export.
+        do throws(FileError) {
+            try self.tree.setModified(draft.path, nanoseconds: modified)
+            if details.isExecutable { try self.tree.setExecutable(draft.path, true) }
+        } catch {}
         do throws(FileError) {
             try self.move(draft, to: path)
             return nil
