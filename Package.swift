@@ -348,10 +348,10 @@ let all: [Target] = [
     tests(
         "Tests/Edge/FilesAPITests",
         """
-        CacheNode Catalog CatalogNames ClusterClient Compression Cryptography Delta DriveAccess
-        EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport IORuntime MetaNode
-        Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation Telemetry
-        TestSupport Wire
+        Backup CacheNode Catalog CatalogNames ClusterClient Compression Cryptography Delta
+        DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport IORuntime
+        MetaNode Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation
+        Telemetry TestSupport Wire
         """),
     tests(
         "Tests/Edge/GatewayTests",

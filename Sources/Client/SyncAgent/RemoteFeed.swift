@@ -41,10 +41,11 @@ struct RemoteFeed {
             client: client, drive: position.drive, number: position.number, life: position.life)
         if position.number == 0 {
             let isID = path.splitBytes(separator: "/").first.map(String.init)?.containsByte(":")
-            if isID == true, !position.drive.isEmpty { throw .outdatedID(remotePath: path) }
             do {
                 folder = try await RemoteFolder.open(path, createsMissing: true, client: client)
             } catch { throw .remote(error) }
+            // A restore begins a new life and never reuses an ID, unlike a rollback of the disks.
+            if isID == true, folder.life == position.life { throw .outdatedID(remotePath: path) }
         }
         return RemoteFeed(folder, user: user, remotePath: path, engine)
     }

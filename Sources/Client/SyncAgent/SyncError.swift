@@ -10,7 +10,7 @@ package enum SyncError: Error, Equatable, Sendable {
     case syncedElsewhere(remotePath: String)
     /// The folder is synced for a user other than the one who is signed in.
     case otherUser(String)
-    /// The remote folder was named by an ID, which a restore may have given to another folder.
+    /// The remote folder was named by an ID, which a rollback may have given to another folder.
     case outdatedID(remotePath: String)
     /// The remote folder was deleted, or can't be accessed for now.
     case remoteFolderMissing(remotePath: String)
@@ -33,7 +33,7 @@ extension SyncError: CustomStringConvertible {
         case .otherUser(let user):
             "the folder is synced as \(user); sign in as \(user), or run 'holdfast sync remove'"
         case .outdatedID(let path):
-            "the server was restored from a backup, so the ID \(path) may have changed; "
+            "the server was rolled back, so the ID \(path) may have changed; "
                 + "run 'holdfast sync remove', and sync the folder again"
         case .remoteFolderMissing(let path):
             "\(path) was deleted, or you can no longer view it; sync resumes if it comes back"

@@ -18,12 +18,12 @@ import Testing
 struct RevocationAccount: Sendable {
     /// `openssl` generated the key pair and the signature, over SHA-256 and a policy for all
     /// buckets whose names begin with `ben`, until the year 2100.
-    private static let signerKey = """
+    static let signerKey = """
         3059301306072a8648ce3d020106082a8648ce3d03010703420004bdded41fe21dc8e87f5016f4ef492cccb031\
         c8bd92a4ef140990871448f3595ef76276e414dd0cf8528a236b58996671d65ec34a39a0c001cbd1dca7e3f425\
         e2
         """
-    private static let cloudFrontQuery = """
+    static let cloudFrontQuery = """
         Policy=eyJTdGF0ZW1lbnQiOlt7IlJlc291cmNlIjoiaHR0cCo6Ly8qL2JlbioiLCJDb25kaXRpb24iOnsiRGF0ZUx\
         lc3NUaGFuIjp7IkFXUzpFcG9jaFRpbWUiOjQxMDI0NDQ4MDB9fX1dfQ__&Signature=MEYCIQCtebnwTwcMHNxZnd\
         eJBts4aJD55t2BfhPu9fvPLd95-wIhANBkMsN6gTVdaZPCsPt2l~maVuWshj5K~S4HyBWYfIC7&Hash-Algorithm=\

@@ -216,16 +216,23 @@ def test_nothing_is_deleted_after_the_server_is_restored_from_a_backup(tmp_path,
         laptop = new_device(ada)
         laptop.save({"kept": "first", "edited": "first"})
         laptop.start()
-        old.admin("backup", "save", "--to", tmp_path / "backup")
+        folder = old.sign_in("ada", ada.password).send("GET", f"files?path={laptop.remote}")
+        by_id = new_device(ada, folder["id"]).start()
+        old.admin("backup", "create", "--to", tmp_path / "backup")
         laptop.save({"edited": "second", "added": "second"})
         laptop.sync()
 
         address.cut()
-        new.admin("backup", "restore", "--from", tmp_path / "backup")
-        laptop.cluster, laptop.password, address.server = new, new.admin("user", "reset", "ada"), new.edges[0]
+        new.admin("backup", "restore", "--from", tmp_path / "backup",
+                  "--master-keys", old.directory / "node-1/identity/master.keys")
+        laptop.cluster, address.server = new, new.edges[0]
         address.restore()
         laptop.login(address.url)
         wait_for("the lost file is uploaded", lambda: "added" in remote_paths(laptop), seconds=90)
         laptop.sync()
         assert {"kept": "first", "edited": "second", "added": "second"}.items() <= laptop.files.items()
         assert remote_paths(laptop) == laptop.files.keys()
+        by_id.login(address.url)
+        laptop.save({"later": "third"})
+        laptop.sync()
+        by_id.wait_for_files(laptop.files)

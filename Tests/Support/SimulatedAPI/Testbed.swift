@@ -32,7 +32,7 @@ package struct Testbed: Sendable {
     ///
     /// The test fails if the scenario throws, exceeds `span` of virtual time, or blocks a loop.
     package func run(
-        within span: Duration = .seconds(300),
+        within span: Duration = .seconds(300), createsBucket: Bool = true,
         _ scenario: @escaping @Sendable (Testbed) async throws -> Void
     ) {
         self.cluster.start()
@@ -41,7 +41,9 @@ package struct Testbed: Sendable {
                 try await self.wait("all nodes join") { testbed in
                     testbed.cluster.running.count == testbed.cluster.machines.count
                 }
-                _ = try await self.retry { await $0.createBucket(through: self[0]) }
+                if createsBucket {
+                    _ = try await self.retry { await $0.createBucket(through: self[0]) }
+                }
                 try await scenario(self)
             } catch { Issue.record(error) }
         }

@@ -7,15 +7,15 @@ import Primitives
 
 /// The API's `life`: an opaque token that tells a drive from an earlier one with the same name.
 ///
-/// A drive that is restored from a backup reuses item IDs for other items, so a sync client sends
-/// the token with each write.
+/// A drive that is restored from a backup has lost changes that a sync client has seen, so the
+/// client sends the token with each request.
 enum DriveLife {
     static func token(created: Timestamp) -> String { String(created.milliseconds, radix: 36) }
 
     static var refusal: Refusal {
         Refusal(
             .conflict, code: "drive-restored",
-            "The drive was restored from a backup, and its IDs have changed. List it again",
+            "The drive was restored from a backup. List it again",
             field: "life")
     }
 }

@@ -5,7 +5,7 @@ import Node
 import Primitives
 import Settings
 
-/// `holdfast backup`: creates, lists, verifies and prunes the backups of a cluster.
+/// `holdfast backup`: creates, lists, verifies, prunes and restores the backups of a cluster.
 struct BackupCommand {
     static let subcommand = Subcommand(
         name: "backup", summary: "back up and restore the cluster; export plain files",
@@ -14,6 +14,7 @@ struct BackupCommand {
                    holdfast backup list --from PLACE
                    holdfast backup verify --from PLACE [NAME]
                    holdfast backup prune --from PLACE --keep N
+                   holdfast backup restore --from PLACE --master-keys FILE [NAME]
 
             Keep complete, incremental and encrypted backups in PLACE: a directory, or
             s3://BUCKET/PREFIX with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and
@@ -24,14 +25,17 @@ struct BackupCommand {
               list     list the backups, oldest first
               verify   read and decrypt all of a backup, by default the newest
               prune    delete all but the newest N backups of the running cluster
+              restore  fill a new, running cluster from a backup, by default the newest;
+                       if it is interrupted, run it again
 
               --dir DIR           the cluster's or the server's directory
               --master-keys FILE  the master keys (default: those in DIR)
+              --skip-damaged      restore even if some chunks in the backup are damaged
 
             """,
         verbs: Self.verbs,
         parser: OptionParser(
-            flags: [], values: BackupOptions.values + ["to", "keep"],
+            flags: ["skip-damaged"], values: BackupOptions.values + ["to", "keep"],
             operands: 1...2, operandName: Self.verbs.joined(separator: "|")),
         run: { options, environment async throws(CommandError) in
             let command = BackupCommand(options: options, environment: environment)
@@ -40,18 +44,19 @@ struct BackupCommand {
             case "list": try await command.list()
             case "verify": try await command.verify()
             case "prune": try await command.prune()
+            case "restore": try await command.restore()
             case let other: throw .unknownCommand(other, of: "backup", Self.verbs)
             }
             return ExitStatus.success
         })
 
-    private static let verbs = ["create", "list", "verify", "prune"]
+    private static let verbs = ["create", "list", "verify", "prune", "restore"]
 
     let options: ParsedOptions
     let environment: RealEnvironment
 
     private func create() async throws(CommandError) {
-        try self.refuse(["from", "keep"])
+        try self.refuse(["from", "keep", "skip-damaged"])
         try await self.withRun("to") { run async throws(BackupError) in
             let created = try await run.create()
             OutputLine.write(
@@ -62,7 +67,7 @@ struct BackupCommand {
     }
 
     private func list() async throws(CommandError) {
-        try self.refuse(["to", "keep"])
+        try self.refuse(["to", "keep", "skip-damaged"])
         let repository = try await BackupOptions.repository(self.options, self.environment)
         try await BackupOptions.mappingErrors { () async throws(BackupError) in
             for name in try await repository.backupNames() {
@@ -78,11 +83,8 @@ struct BackupCommand {
     }
 
     private func verify() async throws(CommandError) {
-        try self.refuse(["to", "keep"], operands: 2)
-        let repository = try await BackupOptions.repository(self.options, self.environment)
-        let reader = try await BackupOptions.mappingErrors { () async throws(BackupError) in
-            try await repository.reader(of: self.options.operands.dropFirst().first)
-        }
+        try self.refuse(["to", "keep", "skip-damaged"], operands: 2)
+        let reader = try await self.reader()
         let result = try await BackupOptions.mappingErrors { () async throws(BackupError) in
             try await BackupVerification(of: reader, report: { ErrorLine.note($0) })
         }
@@ -98,7 +100,7 @@ struct BackupCommand {
     }
 
     private func prune() async throws(CommandError) {
-        try self.refuse(["to"])
+        try self.refuse(["to", "skip-damaged"])
         guard let count = self.options.value("keep").flatMap({ Int($0) }), count > 0 else {
             throw .usage("prune requires --keep with a number of backups, at least 1")
         }
@@ -106,6 +108,14 @@ struct BackupCommand {
             let summary = try await run.prune(keeping: count)
             for name in summary.deletedBackups { OutputLine.write("deleted backup \(name)") }
             OutputLine.write("freed \(TransferText.size(summary.freedBytes))")
+        }
+    }
+
+    /// Opens the backup that the second operand names, by default the newest.
+    func reader() async throws(CommandError) -> BackupReader {
+        let repository = try await BackupOptions.repository(self.options, self.environment)
+        return try await BackupOptions.mappingErrors { () async throws(BackupError) in
+            try await repository.reader(of: self.options.operands.dropFirst().first)
         }
     }
 
@@ -126,7 +136,7 @@ struct BackupCommand {
         }
     }
 
-    private func refuse(_ others: [String], operands: Int = 1) throws(CommandError) {
+    func refuse(_ others: [String], operands: Int = 1) throws(CommandError) {
         for other in others where self.options.isGiven(other) {
             throw .usage("option '--\(other)' cannot be used with \(self.options.operands[0])")
         }

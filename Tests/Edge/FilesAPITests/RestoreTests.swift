@@ -1,0 +1,268 @@
+import Backup
+import Catalog
+import ClusterClient
+import Cryptography
+import Formats
+import HTTPSyntax
+import IORuntime
+import MetaNode
+import Node
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Synchronization
+import Testing
+
+/// Each test backs up one simulated cluster, and restores it into another.
+@Suite struct RestoreTests {
+    /// What the old cluster's users saw.
+    private struct Past: Sendable {
+        let fixture: RestoreFixture
+        let responses: [String: String]
+        let token: String
+        let life: (token: String, fingerprint: String?)
+        let auditLog: [String]
+        /// The files that the writer had stored before the backup began.
+        let acknowledged: Int
+        /// A file that was created after the backup.
+        let lost: JSONValue
+    }
+
+    @Test func `a backup under load restores every feature into a cluster of another size`() throws
+    {
+        let store = BackupStore()
+        let past = try Self.cluster(nodes: 3, seed: 1, hasAllSlots: true) { testbed in
+            try await Self.useAndBackUp(testbed, to: store)
+        }
+        try Self.cluster(nodes: 5, seed: 2, hasAllSlots: true) { testbed in
+            _ = try await store.restore(into: testbed).get()
+            try await testbed.simulator.loop.sleep(for: .seconds(12))
+            let ada = try await APIClient(testbed, "ada", token: "").signIn()
+            let ben = try await APIClient(testbed, "ben", token: "").signIn()
+            let responses = try await past.fixture.read(ada: ada, ben: ben)
+            expectEqual(responses.count, past.responses.count)
+            for (request, response) in past.responses {
+                expectEqual(responses[request], response, request)
+            }
+            expectTrue(Set(past.auditLog).isSubset(of: try await ben.auditLog("ben")))
+            try await Self.expectCredentials(of: past, ben)
+            try await Self.expectNewLife(after: past, ben)
+
+            // The writer's files are those of one moment.
+            let writer = try await APIClient(testbed, "writer", token: "").signIn().at(4)
+            let count = try await writer.names(in: "writer:1").count
+            expectTrue(count >= past.acknowledged)
+            for number in 0..<count {
+                expectEqual(
+                    try await writer.get("content/writer/\(number)").body, Self.body(number))
+            }
+        }
+    }
+
+    private static func useAndBackUp(_ testbed: Testbed, to store: BackupStore) async throws -> Past
+    {
+        let (ada, ben) = (try await APIClient(testbed, "ada"), try await APIClient(testbed, "ben"))
+        let writer = try await ada.addUser("writer").at(1)
+        let fixture = try await RestoreFixture(ada: ada, ben: ben)
+        let responses = try await fixture.read(ada: ada, ben: ben)
+        let auditLog = try await ben.auditLog("ben")
+        let written = Mutex(0)
+        let acknowledged = try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask {
+                for number in 0..<40 {
+                    let line = "PUT content/writer/\(number)"
+                    try await writer.expect(201, line, body: Self.body(number))
+                    written.withLock { $0 += 1 }
+                }
+            }
+            let slot = try #require(UserName("ben")).slot
+            let owner = try #require(try testbed.node(0).cluster.group(owning: slot))
+            let other = GroupID(owner.rawValue % 4 + 1)
+            _ = await testbed.cluster.moveSlots(SlotRange(first: slot, last: slot), to: other)
+            try await testbed.wait("the writer is busy") { _ in written.withLock { $0 >= 5 } }
+            let acknowledged = written.withLock { $0 }
+            try await store.backUp(testbed)
+            try await group.waitForAll()
+            return acknowledged
+        }
+        return try await Past(
+            fixture: fixture, responses: responses, token: ben.token, life: Self.life(ben),
+            auditLog: auditLog, acknowledged: acknowledged, lost: ben.put("ben/lost", "lost"))
+    }
+
+    private static func expectCredentials(of past: Past, _ ben: APIClient) async throws {
+        let (testbed, fixture) = (ben.testbed, past.fixture)
+        try await APIClient(testbed, "ben", token: past.token).expect(401, "GET me")
+        try await ben.anonymous.expect(403, "GET \(fixture.signedURL)")
+        for name in ["cleo", "dan", "gone"] {
+            let account: JSONValue = ["username": "\(name)", "password": "\(APIClient.password)"]
+            try await ben.anonymous.expect(401, "POST sessions", account)
+        }
+        try await APIClient(testbed, "cleo", token: "").signIn(["code": fixture.code(ben)])
+        try await ben.anonymous.call(
+            "POST", "/v1/invitations",
+            ["username": "eve", "token": "\(fixture.invitation)", "password": "battery staple"])
+        try await ben.call("POST", "/v1/uploads/\(fixture.upload)/complete")
+        expectEqual(try await ben.get("content/ben/late").body, RestoreFixture.uploaded)
+    }
+
+    private static func expectNewLife(after past: Past, _ ben: APIClient) async throws {
+        let life = try await Self.life(ben)
+        expectTrue(life.fingerprint != nil && life.fingerprint != past.life.fingerprint)
+        try await ben.expect(409, "GET changes?life=\(past.life.token)").hasCode("drive-restored")
+        try await ben.get("changes?life=\(life.token)")
+        let next = try await ben.put("ben/next", "next")
+        try await ben.expect(404, "GET files/\(past.lost.string("id"))")
+        let changes = [past.lost, next].compactMap { UInt64($0.string("change")) }
+        expectTrue(changes.count == 2 && changes[0] < changes[1])
+    }
+
+    private static func life(_ ben: APIClient) async throws -> (token: String, fingerprint: String?)
+    {
+        let dav = DAVClient(ben, root: "/remote.php/dav/files/ben/").with(password: ben.token)
+        let fingerprint = try await dav.item("", "oc:data-fingerprint")["oc:data-fingerprint"]
+        let token = try await ben.get("changes").string("life")
+        return (token, fingerprint)
+    }
+
+    @Test func `an interrupted restore serves nothing, and the next run continues it`() throws {
+        let store = try Self.backUpFiles(count: 80)
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            let ben = APIClient(testbed, "ben", token: "")
+            let first = try await store.restore(into: testbed, failsAfterFirstBatch: true)
+            expectEqual(first, .failure(.storage("unplugged")))
+            let account: JSONValue = ["username": "ben", "password": "\(APIClient.password)"]
+            try await ben.expect(503, "POST sessions", account)
+            // By now the stores would have deleted the first chunks, had they been orphans.
+            try await ben.wait(.seconds(40))
+
+            let second = try #require(try await store.restore(into: testbed).get())
+            expectTrue((1..<40).contains(second.chunks), "\(second)")
+            expectEqual(try await store.restore(into: testbed), .success(nil))
+            let user = try await ben.signIn()
+            for number in 0..<80 {
+                expectEqual(try await user.get("content/ben/\(number)").body, Self.body(number))
+            }
+        }
+    }
+
+    @Test func `a cluster in use refuses a restore, and keeps working`() throws {
+        let store = try Self.backUpFiles(count: 1)
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            let ben = try await APIClient(testbed, "ben")
+            expectEqual(
+                try await store.restore(into: testbed), .failure(.restoreRefused(.notEmpty)))
+            try await ben.create("ben/file")
+            _ = try await testbed.retry { await $0.createBucket(through: testbed[0]) }
+        }
+    }
+
+    // MARK: Clusters
+
+    private static func body(_ number: Int) -> [UInt8] { bytes(5_000, UInt64(number)) }
+
+    private static func backUpFiles(count: Int) throws -> BackupStore {
+        let store = BackupStore()
+        try Self.cluster(nodes: 1, seed: 1) { testbed in
+            let ben = try await APIClient(testbed, "ben")
+            for number in 0..<count {
+                try await ben.expect(201, "PUT content/ben/\(number)", body: Self.body(number))
+            }
+            try await store.backUp(testbed)
+        }
+        return store
+    }
+
+    /// Runs a scenario on an empty cluster, whose clocks start ten minutes later with each seed.
+    private static func cluster<Value: Sendable>(
+        nodes: Int, seed: UInt64, hasAllSlots: Bool = false,
+        _ scenario: @escaping @Sendable (Testbed) async throws -> Value
+    ) throws -> Value {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = nodes
+        settings.hasAllSlots = hasAllSlots
+        settings.buckets += ["ben", "root"].compactMap { BucketName($0) }
+        settings.sweep.uploadTimeout = .seconds(86_400)
+        let testbed = try Testbed(seed: seed, settings)
+        for machine in testbed.cluster.machines + [testbed.cluster.clientMachine] {
+            machine.jumpWallClock(by: .seconds(600 * seed))
+        }
+        let result = Shared<Value?>(nil)
+        testbed.run(within: .seconds(900), createsBucket: false) { testbed in
+            let value = try await scenario(testbed)
+            result.value.withLock { $0 = value }
+        }
+        return try #require(result.value.withLock { $0 })
+    }
+}
+
+private final class Shared<Value: Sendable>: Sendable {
+    let value: Mutex<Value>
+    init(_ value: Value) { self.value = Mutex(value) }
+}
+
+/// A repository in memory, which outlives a simulation, and the master keys that open it.
+private final class BackupStore: RepositoryStorage {
+    let location = "memory"
+    private let files = Mutex<[String: [UInt8]]>([:])
+    private let masterKeys = Mutex<MasterKeyRing?>(nil)
+    private let isUnplugged = Mutex(false)
+
+    func backUp(_ testbed: Testbed) async throws {
+        let identity = try testbed.node(0).identity
+        let keys = try #require(identity.masterKeys)
+        self.masterKeys.withLock { $0 = keys }
+        _ = try await self.operate(testbed) { admin throws(BackupError) in
+            try await BackupRun(
+                cluster: admin.cluster, id: identity.configuration.cluster, storage: self,
+                masterKeys: keys, environment: admin.environment
+            ).create()
+        }.get()
+    }
+
+    func restore(
+        into testbed: Testbed, failsAfterFirstBatch: Bool = false
+    ) async throws -> Result<RestoreRun.Totals?, BackupError> {
+        let keys = try #require(self.masterKeys.withLock { $0 })
+        self.isUnplugged.withLock { $0 = false }
+        return try await self.operate(testbed) { admin throws(BackupError) in
+            let environment = admin.environment
+            let reader = try await Repository.open(self, masterKeys: keys, environment: environment)
+                .reader()
+            return try await RestoreRun(
+                reader, into: admin.cluster, build: "test", environment: environment
+            ).run { _ in self.isUnplugged.withLock { $0 = failsAfterFirstBatch } }
+        }
+    }
+
+    private func operate<Value: Sendable>(
+        _ testbed: Testbed,
+        _ work: @escaping @Sendable (ClusterOperator) async throws(BackupError) -> Value
+    ) async throws -> Result<Value, BackupError> {
+        let cluster = testbed.cluster
+        let result = await cluster.run(on: cluster.clientMachine, timeout: .seconds(120)) {
+            () -> Result<Value, BackupError> in
+            do throws(BackupError) { return .success(try await work(cluster.makeOperator())) } catch
+            {
+                return .failure(error)
+            }
+        }
+        return try #require(result)
+    }
+
+    func list(_ directory: String) -> [String] {
+        let prefix = directory.isEmpty || directory.hasSuffix("/") ? directory : directory + "/"
+        let paths = self.files.withLock { $0.keys.filter { $0.hasPrefix(prefix) } }
+        return Set(paths.map { String($0.dropFirst(prefix.count).prefix { $0 != "/" }) }).sorted()
+    }
+
+    func read(_ path: String, _ range: Range<Int>) throws(BackupError) -> [UInt8] {
+        guard !self.isUnplugged.withLock({ $0 }) else { throw .storage("unplugged") }
+        guard let file = self.files.withLock({ $0[path] }) else { throw .notFound(path: path) }
+        return Array(file[range.clamped(to: file.indices)])
+    }
+
+    func write(_ path: String, _ bytes: [UInt8]) { self.files.withLock { $0[path] = bytes } }
+    func remove(_ path: String) { self.files.withLock { $0[path] = nil } }
+}
