@@ -236,9 +236,9 @@ let all: [Target] = [
     program(
         "Sources/Programs/holdfast",
         """
-        Backup CThumbnail Catalog ChunkStore Cryptography DriveAccess EdgeNode Export FileClient
-        Formats Gateway Health IORuntime Node OrderedStorage Primitives RocksStore Settings Signing
-        StoreNode SyncAgent SyncPlan Telemetry
+        Backup CThumbnail Catalog ChunkStore ClusterClient Cryptography DriveAccess EdgeNode Export
+        FileClient Formats Gateway Health IORuntime Node OrderedStorage Primitives RocksStore
+        Settings Signing StoreNode SyncAgent SyncPlan Telemetry
         """),
 
     module(
@@ -289,7 +289,7 @@ let all: [Target] = [
     tests(
         "Tests/Core/CatalogTests",
         """
-        Catalog CatalogNames OrderedStorage Placement Primitives TestSupport Wire
+        Catalog CatalogNames OrderedStorage Placement Primitives Signing TestSupport Wire
         """, data: ["Recordings"]),
     tests("Tests/Core/ChunkProtocolTests", "ChunkProtocol Placement Primitives Wire"),
     tests("Tests/Core/ConsensusTests", "Consensus Primitives TestSupport Wire", data: ["Scripts"]),
@@ -412,9 +412,9 @@ let all: [Target] = [
     tests(
         "Tests/Programs/NodeTests",
         """
-        Catalog CatalogNames Cryptography EdgeNode Gateway HTTPTransport IORuntime MetaNode Node
-        ObjectAccess Placement Primitives Settings Signing SimulatedRuntime StoreNode Telemetry
-        TestSupport Wire
+        Catalog CatalogNames ClusterClient Cryptography EdgeNode Gateway HTTPTransport IORuntime
+        MetaNode Node ObjectAccess Placement Primitives Settings Signing SimulatedRuntime Simulation
+        StoreNode Telemetry TestSupport
         """),
     tests(
         "Tests/Testing/SimulatedRuntimeTests",

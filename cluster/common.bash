@@ -121,6 +121,34 @@ start_node() {
     done
 }
 
+# add_node [OPTIONS]: lets a new node join, waits until it is ready, and sets `added` to its ID.
+# The options go to `holdfast node add`. A cache node gets its own address, because browsers send a
+# cookie to all ports of a host.
+add_node() {
+    local first edge port host=127.0.0.1 invitation
+    first=$(all_nodes | head -n 1)
+    edge=$(setting "$first" edge)
+    port=$((${edge##*:} - first + $(all_nodes --removed | tail -n 1) + 1))
+    if [[ " $* " == *" cache "* ]]; then
+        host=127.0.0.2
+        set -- "$@" --url "http://$host:$port"
+    fi
+    invitation=$("$holdfast" node add --dir "$dir" "$@" 2>&1) || fail "${invitation#error: }"
+    [[ "$invitation" =~ node\ ([0-9]+) ]]
+    added=${BASH_REMATCH[1]}
+    mkdir -m 700 "$dir/node-$added"
+    printf '%s\n' --join "${invitation##* }" --http-listen "$host:$port" \
+        --admin-listen "$host:$((port + 100))" --peer-listen "$host:$((port + 200))" \
+        --https-listen "$host:$((port + 400))" >"$dir/node-$added/options"
+    start_node "$added"
+    while [ ! -e "$dir/node-$added/identity/running.conf" ] && process_of "$added" >/dev/null; do
+        sleep 0.05
+    done
+    await_nodes "$added"
+    # This updates the addresses in env.
+    "$holdfast" node list --dir "$dir" >/dev/null
+}
+
 show_log() {
     echo "--- last lines of $dir/node-$1/log" >&2
     tail -n 5 "$dir/node-$1/log" >&2 || true

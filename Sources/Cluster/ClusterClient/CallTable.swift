@@ -48,7 +48,7 @@ package enum CallTable {
                 kinds: [
                     StoreCallKind.putChunk, StoreCallKind.readChunk,
                     EdgeMessageKind.clientUsage.rawValue, EdgeMessageKind.passwordGuess.rawValue,
-                    EdgeMessageKind.cacheReport.rawValue,
+                    EdgeMessageKind.cacheReport.rawValue, MetaCallKind.forwardedApplication,
                 ],
                 commands: [SetEdgePorts.self]),
 

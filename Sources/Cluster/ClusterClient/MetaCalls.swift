@@ -21,6 +21,8 @@ package enum MetaCallKind {
     /// An empty request, answered with `HeldMasterKeys`.
     package static let heldMasterKeys: UInt16 = 0x0124
     package static let checkSigV2: UInt16 = 0x0125
+    /// A cache node's application for certificates, which an edge passes on.
+    package static let forwardedApplication: UInt16 = 0x0126
     package static let generateCredential: UInt16 = 0x0128
     package static let signIn: UInt16 = 0x0129
     package static let userCommand: UInt16 = 0x012a

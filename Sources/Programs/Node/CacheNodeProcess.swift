@@ -42,7 +42,7 @@ package final class CacheNodeProcess: Sendable {
             options.edge, environment: environment, origin: origin,
             blocks: blocks, diskDirectory: access.diskCache.directory, https: security.https,
             registry: registry, logger: logger)
-        await startup.watchServerCertificate()
+        await startup.maintainCertificates(cluster: nil, meta: nil)
         do throws(StreamError) {
             try await node.start(http: configuration.edge, https: configuration.https)
         } catch { throw .cannotListen(option: "--http-listen or --https-listen", error) }

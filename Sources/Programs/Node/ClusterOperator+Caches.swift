@@ -19,7 +19,7 @@ extension ClusterOperator {
         }
         let url = site.url
         change(&site)
-        if site.url != url { try JoiningNode.checkHasOwnHost(site, among: nodes) }
+        if site.url != url { try OperatorAuthority.checkHasOwnHost(site, among: nodes) }
         record.cacheSite = site
         try await self.set(record.descriptor.state, of: record)
         return site

@@ -21,7 +21,7 @@ package struct ClusterOperator: Sendable {
 
     package let environment: any Environment
     package let cluster: ClusterClient
-    private let configuration: NodeConfiguration
+    let configuration: NodeConfiguration
 
     /// - Parameter security: Authenticates connections with the operator's certificate.
     package init(
@@ -62,7 +62,8 @@ package struct ClusterOperator: Sendable {
                 identity.configuration,
                 security: try TLSChannelSecurity.peers(
                     identity: identity.certificate, authority: identity.authority.certificatePEM,
-                    cluster: identity.configuration.cluster, isRevoked: { _ in false }),
+                    cluster: identity.configuration.cluster, now: { environment.wallClock },
+                    isRevoked: { _ in false }),
                 in: environment)
         } catch { throw .certificate(error) }
     }
@@ -143,7 +144,7 @@ package struct ClusterOperator: Sendable {
 
     // MARK: - Changes
 
-    /// Registers a node under an ID that has never been used.
+    /// Registers a node without a join token, for simulated nodes that have no certificates.
     ///
     /// - Parameter plan: Builds the record from the new ID and the existing nodes.
     package func allocate(
@@ -159,19 +160,6 @@ package struct ClusterOperator: Sendable {
             }
         }
         throw .refused("too many nodes are being added concurrently; try again")
-    }
-
-    /// Registers a node and creates its identity, which the caller writes to disk.
-    package func add(_ joining: JoiningNode) async throws(OperatorError) -> NodeIdentity {
-        if let site = joining.site(of: NodeID(0)) {
-            try JoiningNode.checkHasOwnHost(site, among: try await self.nodes())
-        }
-        let record = try await self.allocate { joining.record($0, among: $1) }
-        let groups = self.cluster.groupTable?.groups ?? []
-        return try joining.identity(
-            of: record, among: self.cluster.nodes,
-            voters: Set(groups.flatMap(\.voters)).sorted(), groups: groups.map(\.id),
-            now: self.environment.wallClock)
     }
 
     /// The fewest voters that can tolerate a failure.

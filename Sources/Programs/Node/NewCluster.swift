@@ -120,8 +120,10 @@ package struct NewCluster: Sendable {
         self.cluster = cluster
         self.accessKey = AccessKeyID.operatorPrefix + Hex.encode(randomness(8)).uppercased()
         self.secret = Base64.encodeForURL(randomness(30))
+        let issuer: CertificateAuthority
         do throws(CertificateError) {
             self.authority = try CertificateAuthority.create(cluster: cluster, now: now)
+            issuer = try self.authority.createIntermediate(now: now)
         } catch { throw .certificate(error) }
         let master = MasterKey(masterKey)
         self.bootstrap = try Self.bootstrap(
@@ -151,11 +153,10 @@ package struct NewCluster: Sendable {
                     NodeIdentity(
                         configuration: configuration,
                         authority: self.authority.pem.certificatePEM,
-                        node: try self.authority.issue(
-                            node: plan.node, roles: configuration.roles, names: [plan.address.host],
-                            now: now),
-                        server: try self.authority.issueServer(
-                            names: configuration.serverNames, now: now),
+                        node: try issuer.issue(
+                            node: plan.node, roles: configuration.roles, now: now),
+                        server: try issuer.issueServer(names: configuration.serverNames, now: now),
+                        intermediate: isMeta ? issuer : nil,
                         masterKeys: isMeta ? MasterKeyRing(master) : nil,
                         bootstrap: isMeta ? self.bootstrap : nil,
                         administrator: isMeta ? administrator : nil))
@@ -179,12 +180,6 @@ package struct NewCluster: Sendable {
             voters.append(next.node)
         }
         return voters.sorted()
-    }
-
-    static func serverNames(_ plan: NodePlan) -> [String] {
-        var names = [plan.https.host]
-        for name in ["localhost", "127.0.0.1"] where !names.contains(name) { names.append(name) }
-        return names
     }
 
     /// Builds the cluster's initial state, with its secrets wrapped by the master key.

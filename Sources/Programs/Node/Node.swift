@@ -1,7 +1,7 @@
 // Node assembles one process of a cluster from the edge, meta and store roles. Start with `Node`,
 // whose initializer gives the startup order, and `NodeStartup`, which has the steps. `NodeIdentity`
 // is what a node is, and `NodeSettingGroup` is the table of what an operator can tune.
-// A cache node runs `CacheNodeProcess` instead.
+// A cache node runs `CacheNodeProcess` instead. `Enrollment/` has joining and certificate renewal.
 //
 // The module also has the operator's side: `NewCluster` creates the identities of a cluster, and
 // `ClusterOperator` administers a running one. The caller supplies the `Environment` and the
@@ -87,10 +87,10 @@ package final class Node: Sendable {
         router.serve(
             meta: meta, store: store.map { StoreNode(store: $0, janitor: janitor) },
             cluster: cluster)
+        router.serve(issuer: await startup.maintainCertificates(cluster: cluster, meta: meta))
         try startup.connect(peers, cluster)
         meta?.start()
         startup.followClock(of: cluster, peers: peers, meta: meta)
-        await startup.watchServerCertificate()
         let edge = try await startup.startEdge(access, cluster)
         if let edge { router.serve(edge: edge) }
 

@@ -18,6 +18,7 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
     case diskFailing(directory: String, reason: String, note: String)
     /// `option` is the setting that chooses the listener's address.
     case cannotListen(option: String, StreamError)
+    case cannotJoin(String)
     case store(String)
     /// The process terminated during startup.
     case stopped(String)
@@ -52,6 +53,7 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
             "cannot listen on \(address), which is in use; stop the other program, or choose "
                 + "another port with \(option)"
         case .cannotListen(let option, let error): "cannot listen: \(error); check \(option)"
+        case .cannotJoin(let reason): "cannot join the cluster: \(reason)"
         case .store(let reason) where reason.contains("While lock file"):
             "the data directory is in use by another process: \(reason)"
         case .store(let reason): "cannot open the node's storage: \(reason)"

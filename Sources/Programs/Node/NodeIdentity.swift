@@ -11,6 +11,7 @@ import Wire
 /// - `ca.pem`: the certificate of the cluster's certificate authority.
 /// - `node.pem`, `node.key`: authenticate the node to its peers.
 /// - `server.pem`, `server.key`: authenticate the HTTPS listener to clients.
+/// - `intermediate.pem`: the certificate and key that certify nodes. Only on meta nodes.
 /// - `master.keys`: see `MasterKeyRing`. Only on meta nodes.
 /// - `bootstrap`, `administrator`: the cluster's initial state and first user. Only on the initial
 ///   voters.
@@ -26,19 +27,21 @@ package struct NodeIdentity: Sendable {
     package let authority: String
     package let node: CertifiedKey
     package let server: CertifiedKey
+    package let intermediate: CertificateAuthority?
     package let masterKeys: MasterKeyRing?
     package let bootstrap: Bootstrap?
     package let administrator: CreateUser?
 
     package init(
         configuration: NodeConfiguration, authority: String, node: CertifiedKey,
-        server: CertifiedKey, masterKeys: MasterKeyRing?, bootstrap: Bootstrap?,
-        administrator: CreateUser? = nil
+        server: CertifiedKey, intermediate: CertificateAuthority? = nil, masterKeys: MasterKeyRing?,
+        bootstrap: Bootstrap?, administrator: CreateUser? = nil
     ) {
         self.configuration = configuration
         self.authority = authority
         self.node = node
         self.server = server
+        self.intermediate = intermediate
         self.masterKeys = masterKeys
         self.bootstrap = bootstrap
         self.administrator = administrator
@@ -60,6 +63,9 @@ extension NodeIdentity {
             (File.serverCertificate, Array(self.server.certificatePEM.utf8)),
             (File.serverKey, Array(self.server.keyPEM.utf8)),
         ]
+        if let intermediate = self.intermediate {
+            contents.append((File.intermediate, Array(intermediate.text.utf8)))
+        }
         if let masterKeys = self.masterKeys {
             contents.append((File.masterKeys, Array(masterKeys.text.utf8)))
         }
@@ -84,6 +90,7 @@ extension NodeIdentity {
         package static let nodeKey = "node.key"
         package static let serverCertificate = "server.pem"
         package static let serverKey = "server.key"
+        package static let intermediate = "intermediate.pem"
         package static let masterKeys = "master.keys"
         package static let bootstrap = "bootstrap"
         package static let administrator = "administrator"
@@ -142,7 +149,20 @@ extension NodeIdentity {
             server: CertifiedKey(
                 certificatePEM: try serverText(File.serverCertificate),
                 keyPEM: try serverText(File.serverKey)),
+            intermediate: try Self.intermediate(directory, files),
             masterKeys: masterKeys, bootstrap: bootstrap, administrator: administrator)
+    }
+
+    /// Returns `nil` if there is no such file.
+    private static func intermediate(
+        _ directory: String, _ files: any FileSystem
+    ) throws(NodeError) -> CertificateAuthority? {
+        let path = directory + "/" + File.intermediate
+        do {
+            guard try files.status(path) != nil else { return nil }
+            return try CertificateAuthority(
+                text: String(decoding: try files.contents(of: path), as: UTF8.self))
+        } catch { throw .identity(path: path, reason: "\(error)") }
     }
 
     private static func masterKeys(

@@ -155,8 +155,16 @@ package struct NodeSetup: Sendable {
     }
 
     /// Obtains an identity from the cluster that issued `token`, and writes it, `node.conf` last.
-    private func join(_ token: String) async throws(NodeError) {
-        throw .stopped("invalid join token")
+    private func join(_ text: String) async throws(NodeError) {
+        guard let token = JoinToken(text: text) else {
+            throw .cannotJoin("invalid join token; copy all of it from `holdfast node add`")
+        }
+        let bare = NodeConfiguration(
+            cluster: token.cluster, node: token.node, zone: "", roles: .all, peers: [:], voters: [],
+            groups: [])
+        let own = self.options.addresses.applied(to: bare, machine: self.machine)
+        try await JoiningNode(token, identityDirectory: self.directory, in: self.environment)
+            .join(address: own.address, serverNames: own.serverNames)
     }
 
     func path(_ name: String) -> String { self.directory + "/" + name }

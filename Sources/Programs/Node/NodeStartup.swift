@@ -166,7 +166,27 @@ struct NodeStartup: Sendable {
         self.loop.spawn { await watcher.run(on: self.loop) }
     }
 
-    func watchServerCertificate() async {
+    /// Keeps the node's certificates current. It must run before the node opens a connection,
+    /// because a meta node first replaces its own if they have expired.
+    ///
+    /// - Parameter cluster: The node's client, or `nil` on a cache node.
+    /// - Returns: What answers other nodes' applications, if this node does.
+    @discardableResult
+    func maintainCertificates(cluster: ClusterClient?, meta: MetaNode?) async -> CertificateIssuer?
+    {
+        await self.watchServerCertificate()
+        guard let credentials = self.security.credentials else { return nil }
+        let renewal = CertificateRenewal(
+            credentials: credentials, configuration: self.configuration,
+            directory: self.options.identityDirectory, known: self.security.known,
+            environment: self.environment, logger: self.logger)
+        let issuer = cluster.map { CertificateIssuer(renewal: renewal, cluster: $0, meta: meta) }
+        await renewal.renewLocally()
+        self.loop.spawn { await renewal.run(issuer: meta == nil ? nil : issuer) }
+        return issuer
+    }
+
+    private func watchServerCertificate() async {
         guard let certificate = self.security.serverCertificate else { return }
         let watcher = ServerCertificateWatcher(
             location: ServerCertificateFiles(directory: self.options.identityDirectory),

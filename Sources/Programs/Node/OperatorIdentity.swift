@@ -95,7 +95,7 @@ package struct OperatorIdentity: Sendable {
             keyPEM: try Self.text(authorityDirectory + "/ca.key", files))
         do throws(CertificateError) {
             self.certificate = try CertificateAuthority(self.authority)
-                .issue(node: Self.node, roles: [], names: ["127.0.0.1"], now: now)
+                .issue(node: Self.node, roles: [], now: now)
         } catch { throw .certificate(error) }
     }
 

@@ -20,6 +20,7 @@ final class PeerRouter: PeerResponder {
         var cluster: ClusterClient?
         var edge: EdgeNode?
         var status: MemberStatus?
+        var issuer: CertificateIssuer?
     }
 
     /// This code is part of the wire protocol and must not change.
@@ -48,6 +49,8 @@ final class PeerRouter: PeerResponder {
 
     func serve(status: MemberStatus) { self.roles.withLock { $0.status = status } }
 
+    func serve(issuer: CertificateIssuer?) { self.roles.withLock { $0.issuer = issuer } }
+
     func respond(to request: PeerRequest, from peer: Caller) async -> PeerReply {
         let reply = await self.route(request, from: self.withRoles(peer))
         if case .refused(MetaCallRefusal.forbidden, _) = reply { self.forbiddenCalls.add() }
@@ -60,6 +63,8 @@ final class PeerRouter: PeerResponder {
         }
         let roles = self.roles.withLock { $0 }
         switch request.kind >> 8 {
+        case 1 where request.kind == MetaCallKind.forwardedApplication:
+            if let issuer = roles.issuer, roles.meta != nil { return await issuer.answer(request) }
         case 1:
             if let meta = roles.meta { return await meta.answer(request, from: caller) }
         case 2:
@@ -90,6 +95,11 @@ final class PeerRouter: PeerResponder {
     func adopt(_ channel: any SecureChannel, of node: NodeID) async {
         guard let edge = self.roles.withLock({ $0.edge }) else { return channel.close() }
         await edge.adopt(channel, of: node)
+    }
+
+    func enroll(_ applicant: Applicant, over channel: any SecureChannel) async {
+        guard let issuer = self.roles.withLock({ $0.issuer }) else { return channel.close() }
+        await issuer.serve(applicant, over: channel)
     }
 
     /// Fills in the recorded roles if the caller's certificate states none.

@@ -20,7 +20,9 @@ struct ProcessMetrics: Sendable {
             .set(startup.environment.wallClock.milliseconds / 1_000)
     }
 
-    private var certificates: [(name: String, validity: ClosedRange<Timestamp>)] { [] }
+    private var certificates: [(name: String, validity: ClosedRange<Timestamp>)] {
+        self.startup.security.certificates
+    }
 
     func report(isReady: Bool) -> NodeReport {
         var report = NodeReport(

@@ -8,12 +8,12 @@ import Synchronization
 package final class ServerCertificate: ChannelSecurity {
     private struct Current {
         let pair: CertifiedKey
-        let names: CertifiedNames
+        let chain: CertificateChain
         let security: TLSChannelSecurity
 
         init(_ pair: CertifiedKey) throws(CertificateError) {
             self.pair = pair
-            self.names = try CertifiedNames(pair)
+            self.chain = try CertificateChain(pem: pair.certificatePEM)
             self.security = try TLSChannelSecurity.https(certificate: pair)
         }
     }
@@ -24,10 +24,11 @@ package final class ServerCertificate: ChannelSecurity {
         self.current = Mutex(try Current(pair))
     }
 
+    var pair: CertifiedKey { self.current.withLock { $0.pair } }
+    var chain: CertificateChain { self.current.withLock { $0.chain } }
+
     /// Whether the certificate is valid for a host name.
-    package func names(_ host: String) -> Bool {
-        self.current.withLock { $0.names }.contains(host)
-    }
+    package func names(_ host: String) -> Bool { self.chain.contains(host) }
 
     /// Installs a certificate, and returns `false` if it is already the current one.
     ///

@@ -7,7 +7,7 @@ struct HelpTopic: Sendable {
 
     static let all: [HelpTopic] =
         [.connection, .drives, .syncing, .patterns, .resume, .json] + Self.nodeSettings
-        + [.masterKeys, .signers, .exitStatus]
+        + [.masterKeys, .certificates, .signers, .exitStatus]
 
     private static let connection = HelpTopic(
         name: "connection",
@@ -168,6 +168,9 @@ struct HelpTopic: Sendable {
     private static let syncing = HelpTopic(name: "syncing", text: SyncCommand.topic)
 
     private static let masterKeys = HelpTopic(name: "master-keys", text: MasterKeyCommand.help)
+
+    private static let certificates = HelpTopic(
+        name: "certificates", text: KeyCommand.certificateHelp)
 
     private static let signers = HelpTopic(name: "signers", text: KeyCommand.signerHelp)
 }

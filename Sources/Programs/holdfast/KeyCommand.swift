@@ -29,8 +29,9 @@ struct KeyCommand {
                             their key is revoked
 
             See also:
-              holdfast help signers      add-signer, for CloudFront-style signed URLs
-              holdfast help master-keys  list-master, rotate-master and drop-master
+              holdfast help signers       add-signer, for CloudFront-style signed URLs
+              holdfast help master-keys   list-master, rotate-master and drop-master
+              holdfast help certificates  rotate-intermediate, and how certificates renew
 
             """,
         verbs: KeyCommand.verbs + MasterKeyCommand.verbs,
@@ -75,8 +76,25 @@ struct KeyCommand {
           --sha256        reject SHA-1 signatures, which most signers use by default
 
         """
+    static let certificateHelp = """
+        Usage: holdfast key rotate-intermediate --dir DIR
+
+        The key of the cluster's root certificate stays with you, in DIR/authority. Meta
+        nodes hold an intermediate, with which they certify the recorded nodes for 90
+        days at a time. Nodes renew their certificates by themselves, even expired ones.
+        That includes the HTTPS certificate, unless you have installed your own.
+
+        rotate-intermediate gives the meta nodes a new intermediate. Within a minute,
+        all running nodes use it and reject the old one. Run it:
+
+          - after removing a meta node whose identity may be in other hands. Then
+            restart the nodes one by one, to close connections that are already open;
+          - once on a cluster from an earlier release, which has no intermediate.
+
+        """
     static let verbs = [
         "list", "create", "disable", "enable", "revoke", "rotate-links", "add-signer",
+        "rotate-intermediate",
     ]
     static let flags = ["json", "sha256"]
     static let values = ["dir", "owner", "id"]
@@ -88,6 +106,7 @@ struct KeyCommand {
         case set(AccessKeyState, AccessKeyID)
         case revoke(String)
         case rotateLinks
+        case rotateIntermediate
         case addSigner(file: String, id: String?, LinkKeyGrant)
     }
 
@@ -117,9 +136,12 @@ struct KeyCommand {
         _ name: String, _ options: ParsedOptions
     ) throws(CommandError) -> Verb {
         let words = options.operands.dropFirst()
-        if name == "list" || name == "rotate-links" {
+        let simple: [String: Verb] = [
+            "list": .list, "rotate-links": .rotateLinks, "rotate-intermediate": .rotateIntermediate,
+        ]
+        if let verb = simple[name] {
             guard words.isEmpty else { throw .usage("key \(name) takes no arguments") }
-            return name == "list" ? .list : .rotateLinks
+            return verb
         }
         guard let word = words.first, words.count == 1 else {
             let wanted = ["create": "OWNER", "add-signer": "FILE"][name] ?? "ID"
@@ -159,7 +181,7 @@ struct KeyCommand {
 
     func run(in environment: RealEnvironment) async throws(CommandError) {
         try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
-            cluster, _ throws(OperatorError) in
+            cluster, identity throws(OperatorError) in
             switch self.verb {
             case .list: self.report(try await cluster.keys())
             case .create(let owner):
@@ -174,12 +196,33 @@ struct KeyCommand {
             case .rotateLinks:
                 let key = try await cluster.rotateLinkKey()
                 OutputLine.write("created link signing key \(key.id); existing links remain valid")
+            case .rotateIntermediate:
+                try await self.rotateIntermediate(
+                    OperatorAuthority(cluster, root: identity.authority), environment)
             case .addSigner(let file, let id, let grant):
                 let key = try await self.publicKey(in: file, environment)
                 let added = try await cluster.addSigner(key, id: id, grant: grant)
                 OutputLine.write("added key pair \(added.id) for \(Self.scope(of: grant))")
             }
         }
+    }
+
+    private func rotateIntermediate(
+        _ authority: OperatorAuthority, _ environment: RealEnvironment
+    ) async throws(OperatorError) {
+        for failure in try await authority.rotateIntermediate() {
+            OutputLine.write("a meta node will have to fetch it from the others: \(failure)")
+        }
+        OutputLine.write("installed a new intermediate; nodes reject the old one in a minute")
+        guard let root = try authority.reissuedRoot() else { return }
+        let (path, files) = (self.directory + "/authority/ca.pem", environment.files)
+        do throws(FileError) {
+            try await environment.blocking(.disk) { () throws(FileError) in
+                try files.replace(path, with: Array(root.utf8))
+                try ProgramEnvironment.giveToDirectoryOwner(path)
+            }
+        } catch { throw .unreadable(path: path, "\(error)") }
+        OutputLine.write("updated \(path); give it to the HTTPS clients that trust the old one")
     }
 
     private func publicKey(

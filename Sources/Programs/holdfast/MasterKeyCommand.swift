@@ -20,9 +20,9 @@ struct MasterKeyCommand {
 
           list-master    list the key IDs, oldest first
           rotate-master  add a new key to every file or, if the files differ, only
-                         synchronize them. Pass the identities of all meta nodes, or
-                         copy the file to each machine. The new key becomes active once
-                         all meta nodes have it. holdfast status shows the progress
+                         synchronize them. One meta node is enough: the others fetch the
+                         key from it. The key becomes active once all of them have it.
+                         holdfast status shows the progress
           drop-master    remove an old key, once the cluster has retired it. Older
                          backups still need the key, so keep a copy with them
 
@@ -107,7 +107,13 @@ struct MasterKeyCommand {
         do throws(MasterKeyFilesError) {
             return try await environment.blocking(.disk) { () throws(MasterKeyFilesError) in
                 var files = try MasterKeyFiles(identityDirectories: directories, system)
-                return try work(&files, system)
+                let value = try work(&files, system)
+                do throws(FileError) {
+                    for path in files.paths where self.verb != .list {
+                        try ProgramEnvironment.giveToDirectoryOwner(path)
+                    }
+                } catch { throw .file("\(error)") }
+                return value
             }
         } catch { throw .failed("\(error)") }
     }

@@ -1,4 +1,7 @@
+import Catalog
+import ClusterClient
 import Cryptography
+import FileClient
 import Gateway
 import IORuntime
 import Node
@@ -16,8 +19,8 @@ struct MembershipCommand {
         Manage the nodes of the running cluster in DIR, and update DIR/env.
 
           list     list the nodes, their states and roles, and where they vote
-          add      create an identity with a new ID, to be copied to the new machine.
-                   The node becomes a voter if a group needs one
+          add      print the command with which one new node can join. It becomes a
+                   voter if a group needs one
           drain    move the node's votes and chunks away while it serves, and wait
           undrain  cancel a drain
           remove   remove a node permanently and revoke its certificate
@@ -25,9 +28,7 @@ struct MembershipCommand {
 
           --zone ZONE      add: the failure domain (default: the zone with the fewest
                            nodes, or a new one if every node has its own)
-          --host ADDRESS   add: the IP address (default: that of an existing node)
-          --base-port P    add: listen on P+ID, P+100+ID, P+200+ID and P+400+ID
-                           (default: the base port of an existing node)
+          --expires TIME   add: how long the token works (default 15m, at most 7d)
           --roles LIST     add: any of meta,store,edge (default: all three), or cache
           --url URL        add: the URL of a cache node; see holdfast help cache
           --force          drain: proceed even if fewer than three nodes would remain
@@ -37,8 +38,9 @@ struct MembershipCommand {
         """
     static let verbs = ["list", "add", "drain", "undrain", "remove", "ok-to-stop"]
     static let flags = ["lost", "force"]
-    static let values = ["dir", "zone", "host", "base-port", "roles", "url", "accept-loss"]
-    private static let basePortRange = 1024...65_000
+    static let values = ["dir", "zone", "expires", "roles", "url", "accept-loss"]
+    private static let defaultTokenSeconds: Int64 = 900
+    private static let tokenSecondsRange: ClosedRange<Int64> = 1...7 * 86_400
     /// How long the command waits for a drain. The drain continues after that.
     private static let drainTimeout: Duration = .seconds(600)
 
@@ -53,7 +55,10 @@ struct MembershipCommand {
     private let verb: Verb
     private let directory: String
     private let node: NodeID?
-    private let preferences: JoiningNode.Preferences
+    private let roles: NodeRoles
+    private let zone: String?
+    private let url: PublicURL?
+    private let tokenSeconds: Int64
     private let isLost: Bool
     private let acceptedLoss: Int
     private let force: Bool
@@ -70,16 +75,19 @@ struct MembershipCommand {
         }
         let url = try options.cacheURL()
         if url != nil, roles != .cache { throw .option("url", requires: "add --roles cache") }
-        if let host = options.value("host"), IPAddress(host) == nil {
-            let hint = roles == .cache ? "; give the node's host name in --url" : ""
-            throw .usage("--host must be an IP address\(hint)")
+        if url == nil, roles == .cache { throw .usage("--roles cache requires --url") }
+        (self.roles, self.url, self.zone) = (roles, url, options.value("zone"))
+        if let zone = self.zone,
+            !(1...NewCluster.zoneLimitBytes).contains(zone.utf8.count)
+                || zone.contains(where: \.isWhitespace)
+        {
+            throw .usage("--zone must be one word of at most \(NewCluster.zoneLimitBytes) bytes")
         }
         let sources = SettingSources(options: options)
         do throws(SettingsError) {
-            self.preferences = JoiningNode.Preferences(
-                zone: options.value("zone"), host: options.value("host"),
-                basePort: try sources.number("base-port", in: Self.basePortRange),
-                roles: roles, url: url)
+            self.tokenSeconds =
+                try sources.seconds("expires", in: Self.tokenSecondsRange)
+                ?? Self.defaultTokenSeconds
             self.acceptedLoss = try sources.number("accept-loss", in: 0...Int.max) ?? 0
         } catch { throw .settings(error) }
         self.isLost = options.isGiven("lost")
@@ -88,7 +96,9 @@ struct MembershipCommand {
         }
         self.force = options.isGiven("force")
         if self.force, verb != .drain { throw .option("force", requires: "drain") }
-        if names != nil, verb != .add { throw .option("roles", requires: "add") }
+        for option in ["roles", "zone", "expires"] where options.isGiven(option) && verb != .add {
+            throw .option(option, requires: "add")
+        }
         let number = options.operands.dropFirst().first
         switch verb {
         case .drain, .undrain, .remove:
@@ -109,7 +119,8 @@ struct MembershipCommand {
         try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
             cluster, identity throws(OperatorError) in
             switch (self.verb, self.node) {
-            case (.add, _): try await self.add(to: cluster, identity, environment)
+            case (.add, _):
+                try await self.add(by: OperatorAuthority(cluster, root: identity.authority))
             case (.drain, let node?): try await self.drain(node, cluster, environment)
             case (.undrain, let node?):
                 try await cluster.undrain(node)
@@ -117,40 +128,30 @@ struct MembershipCommand {
             case (.remove, let node?):
                 try await cluster.remove(node, isLost: self.isLost, acceptedLoss: self.acceptedLoss)
                 OutputLine.write("removed node \(node) and revoked its certificate")
+                if cluster.cluster.nodes.contains(where: {
+                    $0.id == node && $0.roles.contains(.meta)
+                }) {
+                    OutputLine.write(
+                        "it had the intermediate's key; unless its disk is destroyed, run "
+                            + "`holdfast key rotate-intermediate`")
+                }
                 try await self.updateDirectory(
                     removed: cluster.removedNodes.union([node]), environment)
-            case (.list, _), (_, nil): try await self.list(cluster)
+            case (.list, _), (_, nil):
+                try await self.list(cluster)
+                try await self.updateDirectory(removed: cluster.removedNodes, environment)
             }
         }
     }
 
-    private func add(
-        to cluster: ClusterOperator, _ identity: OperatorIdentity, _ environment: RealEnvironment
-    ) async throws(OperatorError) {
-        let (directory, files, preferences) = (self.directory, environment.files, self.preferences)
-        let joining = try await environment.blocking(.disk) {
-            () throws(OperatorError) -> JoiningNode in
-            try JoiningNode(identity, clusterDirectory: directory, preferences: preferences, files)
-        }
-        let made = try await cluster.add(joining)
-        let node = made.configuration.node
-        let target = joining.identityDirectory(of: node)
-        do throws(FileError) {
-            try await environment.blocking(.disk) { () throws(FileError) in
-                try made.write(into: target, files)
-            }
-        } catch {
-            throw .refused(
-                "registered node \(node), but cannot write its identity: \(error). Run `holdfast "
-                    + "node remove \(node) --lost`, then add it again")
-        }
-        let configuration = made.configuration
-        let role = configuration.roles.intersection([.edge, .cache]).names.first
-        let listener = role.map { "\($0) \(configuration.edge) " } ?? ""
-        OutputLine.write(
-            "added node \(node) in zone \(configuration.zone): \(target)\n"
-                + "\(listener)admin \(configuration.admin)")
-        try await self.updateDirectory(removed: cluster.removedNodes, environment)
+    private func add(by authority: OperatorAuthority) async throws(OperatorError) {
+        let token = try await authority.invite(
+            roles: self.roles, zone: self.zone, url: self.url,
+            lifetime: .seconds(self.tokenSeconds))
+        let span = TransferText.span(seconds: UInt64(self.tokenSeconds))
+        Terminal.write(
+            "To add node \(token.node), run this on its machine within \(span):\n", to: .errors)
+        OutputLine.write("holdfast server --data DIR --join \(token.text)")
     }
 
     /// Updates the node addresses in the cluster's `env` file, and marks the directories of removed
@@ -164,7 +165,8 @@ struct MembershipCommand {
             for node in removed {
                 let path = "\(directory)/node-\(node)"
                 do throws(FileError) {
-                    guard try files.status(path) != nil else { continue }
+                    guard try files.status(path) != nil, try files.status(path + "/removed") == nil
+                    else { continue }
                     try files.replace(path + "/removed", with: [])
                 } catch { throw .refused("cannot mark \(path) as removed: \(error)") }
             }

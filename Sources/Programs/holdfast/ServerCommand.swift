@@ -118,7 +118,8 @@ struct ServerCommand {
         _ identity: NodeIdentity, in environment: RealEnvironment
     ) async throws(NodeError) -> Stop {
         let security: NodeSecurity
-        do throws(CertificateError) { security = try NodeSecurity(identity) } catch {
+        do throws(CertificateError) { security = try NodeSecurity(identity, in: environment) } catch
+        {
             throw .identity(path: self.options.identityDirectory, reason: "\(error)")
         }
         let stores = RocksStoreFactory()

@@ -25,6 +25,7 @@ struct CertificateBuilder {
         guard let pointer = X509_new() else { throw .lastError(from: "X509_new") }
         self.certificate = CertificateHandle(pointer)
         let version3 = 2
+        defer { withExtendedLifetime(key) {} }
         guard X509_set_version(pointer, version3) == 1, X509_set_pubkey(pointer, key.pointer) == 1
         else { throw .lastError(from: "X509_set_pubkey") }
         try self.setSerialNumber()

@@ -43,6 +43,32 @@ package struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, Custo
         self.keyPEM = keyPEM
     }
 
+    /// Creates a key with a self-signed certificate, which proves only that its holder has the key.
+    ///
+    /// - Parameter keyPEM: An existing key to use, or `nil` to generate one.
+    /// - Throws: `CertificateError` if the key is unreadable or OpenSSL fails.
+    package static func selfSigned(
+        keyPEM: String? = nil, now: Timestamp
+    ) throws(CertificateError) -> CertifiedKey {
+        let key: KeyHandle
+        if let keyPEM {
+            key = try PEM.privateKey(in: keyPEM)
+        } else {
+            key = try CertificateBuilder.makeKey()
+        }
+        let builder = try CertificateBuilder(
+            commonName: "Holdfast applicant", key: key, validFrom: now, until: now)
+        try builder.extend(issuer: nil, [])
+        return CertifiedKey(
+            certificatePEM: try PEM.text(of: builder.signed(by: key)),
+            keyPEM: try PEM.text(of: key))
+    }
+
+    /// Returns the same key with another certificate.
+    package func with(certificatePEM: String) -> CertifiedKey {
+        CertifiedKey(certificatePEM: certificatePEM, keyPEM: self.keyPEM)
+    }
+
     package var description: String { "<redacted>" }
     package var customMirror: Mirror { Mirror(self, children: []) }
 }
@@ -52,6 +78,8 @@ package struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, Custo
 /// is absent if the certificate states none.
 enum NodeURI {
     static let lengthLimit = 128
+    /// The node ID in an operator's certificate.
+    static let operatorNode = NodeID(.max)
 
     static func text(_ node: NodeID, of cluster: ClusterID, roles: NodeRoles) -> String {
         let base = "holdfast://\(cluster)/node/\(node)"
@@ -86,138 +114,4 @@ enum NodeURI {
         guard count >= 0 else { return nil }
         return String(validating: text[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
-}
-
-/// A cluster's certificate authority, which signs the certificates that nodes authenticate each
-/// other with. The operator keeps its key; nodes don't have it.
-package struct CertificateAuthority: Sendable {
-    package static let validity: Duration = .seconds(20 * 365 * 86_400)
-    package static let issuedValidity: Duration = .seconds(5 * 365 * 86_400)
-    /// How far certificates are backdated, to tolerate clock skew.
-    package static let backdating: Duration = .seconds(3_600)
-
-    package let cluster: ClusterID
-    /// The CA certificate and its private key.
-    package let pem: CertifiedKey
-    private let certificate: CertificateHandle
-    private let key: KeyHandle
-
-    /// Creates the CA of a new cluster, with a key from OpenSSL's random generator.
-    ///
-    /// - Throws: `CertificateError` if OpenSSL fails.
-    package static func create(
-        cluster: ClusterID, now: Timestamp
-    ) throws(CertificateError) -> CertificateAuthority {
-        let key = try CertificateBuilder.makeKey()
-        let builder = try CertificateBuilder(
-            commonName: "Holdfast cluster \(cluster)", key: key,
-            validFrom: now + (.zero - Self.backdating), until: now + Self.validity)
-        try builder.extend(
-            issuer: nil,
-            [
-                (NID_basic_constraints, "critical,CA:TRUE,pathlen:0"),
-                (NID_key_usage, "critical,keyCertSign,cRLSign"),
-                (NID_subject_key_identifier, "hash"),
-                (NID_subject_alt_name, "URI:\(NodeURI.authority(of: cluster))"),
-            ])
-        let certificate = try builder.signed(by: key)
-        let pem = CertifiedKey(
-            certificatePEM: try PEM.text(of: certificate), keyPEM: try PEM.text(of: key))
-        return CertificateAuthority(
-            cluster: cluster, pem: pem, certificate: certificate, key: key)
-    }
-
-    /// Loads an existing CA.
-    ///
-    /// - Throws: `CertificateError.unreadable`, `.notAnAuthority` or `.keyMismatch` if `pem` is not
-    ///   a valid CA.
-    package init(_ pem: CertifiedKey) throws(CertificateError) {
-        let certificates = try PEM.certificates(in: pem.certificatePEM)
-        guard let certificate = certificates.first,
-            let uri = NodeURI.of(certificate.pointer),
-            let cluster = NodeURI.parseAuthority(uri)
-        else { throw .notAnAuthority }
-        let key = try PEM.privateKey(in: pem.keyPEM)
-        guard X509_check_private_key(certificate.pointer, key.pointer) == 1 else {
-            OpenSSLErrors.clear()
-            throw .keyMismatch
-        }
-        self.init(cluster: cluster, pem: pem, certificate: certificate, key: key)
-    }
-
-    private init(
-        cluster: ClusterID, pem: CertifiedKey, certificate: CertificateHandle, key: KeyHandle
-    ) {
-        self.cluster = cluster
-        self.pem = pem
-        self.certificate = certificate
-        self.key = key
-    }
-
-    /// Issues the certificate that `node` presents to its peers, as both server and client.
-    ///
-    /// - Parameter names: The node's host names and IP addresses.
-    /// - Throws: `CertificateError.badName` for an invalid name.
-    package func issue(
-        node: NodeID, roles: NodeRoles, names: [String], now: Timestamp
-    ) throws(CertificateError) -> CertifiedKey {
-        try self.issue(
-            commonName: "Holdfast node \(node)",
-            alternativeNames: ["URI:\(NodeURI.text(node, of: self.cluster, roles: roles))"]
-                + Self.alternativeNames(names),
-            usage: "serverAuth,clientAuth", now: now)
-    }
-
-    /// Issues an HTTPS server certificate, which is not valid as a node's identity.
-    ///
-    /// - Throws: `CertificateError.badName` if `names` is empty or has an invalid name.
-    package func issueServer(
-        names: [String], now: Timestamp
-    ) throws(CertificateError) -> CertifiedKey {
-        guard let first = names.first else { throw .badName("") }
-        return try self.issue(
-            commonName: first, alternativeNames: Self.alternativeNames(names),
-            usage: "serverAuth", now: now)
-    }
-
-    private func issue(
-        commonName: String, alternativeNames: [String], usage: String, now: Timestamp
-    ) throws(CertificateError) -> CertifiedKey {
-        let key = try CertificateBuilder.makeKey()
-        let builder = try CertificateBuilder(
-            commonName: commonName, key: key, validFrom: now + (.zero - Self.backdating),
-            until: now + Self.issuedValidity)
-        try builder.extend(
-            issuer: self.certificate,
-            [
-                (NID_basic_constraints, "critical,CA:FALSE"),
-                (NID_key_usage, "critical,digitalSignature"),
-                (NID_ext_key_usage, usage),
-                (NID_subject_key_identifier, "hash"),
-                (NID_authority_key_identifier, "keyid:always"),
-                (NID_subject_alt_name, alternativeNames.joined(separator: ",")),
-            ])
-        let certificate = try builder.signed(by: self.key)
-        return CertifiedKey(
-            certificatePEM: try PEM.text(of: certificate), keyPEM: try PEM.text(of: key))
-    }
-
-    /// Formats names in OpenSSL's configuration syntax. The characters are restricted, because a
-    /// comma would inject another name.
-    private static func alternativeNames(_ names: [String]) throws(CertificateError) -> [String] {
-        var texts: [String] = []
-        for name in names {
-            let isNumeric =
-                name.contains(":") || name.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
-            let allowed = isNumeric ? "0123456789abcdefABCDEF.:" : Self.hostCharacters
-            guard !name.isEmpty, name.utf8.count <= 253,
-                name.utf8.allSatisfy({ allowed.utf8.contains($0) })
-            else { throw .badName(name) }
-            texts.append(isNumeric ? "IP:\(name)" : "DNS:\(name)")
-        }
-        return texts
-    }
-
-    private static let hostCharacters =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.*"
 }

@@ -1,19 +1,44 @@
 internal import COpenSSL
 internal import Primitives
 
+/// What a process accepts as the certificate of a node.
+struct NodeTrust: Sendable {
+    let cluster: ClusterID
+    /// The SHA-256 of the root's public key, if the root is to be taken from the peer's chain.
+    var rootFingerprint: [UInt8]?
+    /// The start of the intermediate that certified this process, which replaces all earlier ones.
+    var intermediateStart: Timestamp?
+    let now: @Sendable () -> Timestamp
+    let isRevoked: @Sendable (NodeID) -> Bool
+
+    func isReplaced(intermediate start: Timestamp) -> Bool {
+        guard let own = self.intermediateStart, start < own else { return false }
+        return self.now() > own + CertificateAuthority.backdating + CertificateAuthority.overlap
+    }
+}
+
 /// Verifies the peer's certificate during the handshake, so that a rejected peer receives an alert.
 /// `@unchecked Sendable`: only its own connection uses it.
 final class PeerVerifier: @unchecked Sendable {
     enum Expectation {
-        /// A node of the cluster that is not revoked. If an ID is given, it must match.
-        case node(NodeID?, ClusterID, isRevoked: @Sendable (NodeID) -> Bool)
+        /// A server that is this node of the cluster.
+        case server(NodeID, NodeTrust)
+        /// A client that is a node of the cluster, or an applicant.
+        case client(NodeTrust)
         /// Any certificate whose chain and host name OpenSSL accepts.
         case validChain
+    }
+
+    private struct Rejection: Error {
+        /// The `X509_V_ERR` code, which selects the alert.
+        var code = X509_V_ERR_HOSTNAME_MISMATCH
+        let reason: String
     }
 
     private let expectation: Expectation
     /// The peer's authenticated identity.
     private(set) var identity = PeerIdentity.anonymous
+    private(set) var applicant: Applicant?
     /// The reason that the certificate was rejected.
     private(set) var reason: String?
 
@@ -29,7 +54,7 @@ final class PeerVerifier: @unchecked Sendable {
                     let check = SSL_get_ex_data(OpaquePointer(ssl), PeerVerifier.dataIndex)
                 else { return 0 }
                 let verifier = Unmanaged<PeerVerifier>.fromOpaque(check).takeUnretainedValue()
-                return verifier.accepts(store) ? 1 : 0
+                return verifier.accepts(store, of: OpaquePointer(ssl)) ? 1 : 0
             }, nil)
     }
 
@@ -41,39 +66,101 @@ final class PeerVerifier: @unchecked Sendable {
     /// The `ex_data` index that OpenSSL reserves for the application.
     private static let dataIndex: Int32 = 0
 
-    private func accepts(_ store: OpaquePointer?) -> Bool {
-        guard X509_verify_cert(store) == 1 else {
-            let error = X509_STORE_CTX_get_error(store)
-            self.reason = X509_verify_cert_error_string(Int(error)).map { String(cString: $0) }
+    private func accepts(_ store: OpaquePointer?, of ssl: OpaquePointer) -> Bool {
+        do throws(Rejection) {
+            switch self.expectation {
+            case .validChain: try Self.verifyChain(store)
+            case .server(let expected, let trust): try self.admit(store, as: expected, trust)
+            case .client(let trust):
+                let name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name)
+                if name.map({ String(cString: $0) }) == Applicant.serverName {
+                    self.admitApplicant(store, trust)
+                } else {
+                    try self.admit(store, as: nil, trust)
+                }
+            }
+            return true
+        } catch {
+            X509_STORE_CTX_set_error(store, error.code)
+            self.reason = error.reason
             return false
-        }
-        switch self.expectation {
-        case .validChain:
-            return true
-        case .node(let expected, let cluster, let isRevoked):
-            let uri = NodeURI.of(X509_STORE_CTX_get0_cert(store))
-            guard let uri, let named = NodeURI.parse(uri) else {
-                return self.refuse(store, "not a node certificate")
-            }
-            guard named.cluster == cluster else {
-                return self.refuse(store, "issued for cluster \(named.cluster), not \(cluster)")
-            }
-            if let expected, named.node != expected {
-                return self.refuse(store, "issued for node \(named.node), not \(expected)")
-            }
-            guard !isRevoked(named.node) else {
-                X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED)
-                self.reason = "node \(named.node) is revoked"
-                return false
-            }
-            self.identity = .node(named.node, cluster: cluster, roles: named.roles)
-            return true
         }
     }
 
-    private func refuse(_ store: OpaquePointer?, _ reason: String) -> Bool {
-        X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH)
-        self.reason = reason
-        return false
+    private func admit(
+        _ store: OpaquePointer?, as expected: NodeID?, _ trust: NodeTrust
+    ) throws(Rejection) {
+        let (node, roles) = try Self.certifiedNode(store, trust)
+        let (validity, now) = (
+            X509Fields.validity(of: X509_STORE_CTX_get0_cert(store)), trust.now()
+        )
+        guard validity.contains(now) else {
+            throw Self.rejection(
+                now < validity.lowerBound
+                    ? X509_V_ERR_CERT_NOT_YET_VALID : X509_V_ERR_CERT_HAS_EXPIRED)
+        }
+        if let expected, node != expected {
+            throw Rejection(reason: "issued for node \(node), not \(expected)")
+        }
+        guard !trust.isRevoked(node) else {
+            throw Rejection(code: X509_V_ERR_CERT_REVOKED, reason: "node \(node) is revoked")
+        }
+        self.identity = .node(node, cluster: trust.cluster, roles: roles)
+    }
+
+    /// Accepts any certificate. The handshake completes only if the client has its private key.
+    private func admitApplicant(_ store: OpaquePointer?, _ trust: NodeTrust) {
+        self.applicant = Applicant(
+            publicKey: X509Fields.publicKey(of: X509_STORE_CTX_get0_cert(store)),
+            certifiedNode: (try? Self.certifiedNode(store, trust))?.node)
+        X509_STORE_CTX_set_error(store, X509_V_OK)
+        OpenSSLErrors.clear()
+    }
+
+    /// Verifies everything about a node's chain but its dates.
+    ///
+    /// The root counts only as a name and a key (RFC 5280 §6.1.1). Those of earlier releases would
+    /// expire, and allow no intermediate.
+    private static func certifiedNode(
+        _ store: OpaquePointer?, _ trust: NodeTrust
+    ) throws(Rejection) -> (node: NodeID, roles: NodeRoles) {
+        if let fingerprint = trust.rootFingerprint {
+            for root in X509Fields.certificates(in: X509_STORE_CTX_get0_untrusted(store))
+            where SHA256.hash(X509Fields.publicKey(of: root)) == fingerprint {
+                X509_STORE_add_cert(X509_STORE_CTX_get0_store(store), root)
+            }
+        }
+        X509_STORE_CTX_set_flags(store, UInt(X509_V_FLAG_NO_CHECK_TIME))
+        // The length of the chain is checked below.
+        X509_STORE_CTX_set_verify_cb(store) { isValid, store in
+            X509_STORE_CTX_get_error(store) == X509_V_ERR_PATH_LENGTH_EXCEEDED ? 1 : isValid
+        }
+        try Self.verifyChain(store)
+        X509_STORE_CTX_set_error(store, X509_V_OK)
+        let chain = X509Fields.certificates(in: X509_STORE_CTX_get0_chain(store))
+        guard (2...3).contains(chain.count), let uri = NodeURI.of(chain[0]),
+            let named = NodeURI.parse(uri)
+        else { throw Rejection(reason: "not a node certificate") }
+        guard named.cluster == trust.cluster else {
+            throw Rejection(reason: "issued for cluster \(named.cluster), not \(trust.cluster)")
+        }
+        guard chain.count == 3 else { return (named.node, named.roles) }
+        guard named.node != NodeURI.operatorNode else {
+            throw Rejection(reason: "only the root may certify an operator")
+        }
+        guard !trust.isReplaced(intermediate: X509Fields.validity(of: chain[1]).lowerBound) else {
+            throw Rejection(code: X509_V_ERR_CERT_REVOKED, reason: "its intermediate was replaced")
+        }
+        return (named.node, named.roles)
+    }
+
+    private static func verifyChain(_ store: OpaquePointer?) throws(Rejection) {
+        guard X509_verify_cert(store) != 1 else { return }
+        throw Self.rejection(X509_STORE_CTX_get_error(store))
+    }
+
+    private static func rejection(_ code: Int32) -> Rejection {
+        let reason = X509_verify_cert_error_string(Int(code)).map { String(cString: $0) }
+        return Rejection(code: code, reason: reason ?? "error \(code)")
     }
 }

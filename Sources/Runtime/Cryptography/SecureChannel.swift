@@ -16,10 +16,29 @@ package protocol SecureChannel: ByteStream {
     var sealedRecords: (any SealedRecordTransport)? { get }
     /// Whether the handshake has chosen HTTP/2 (ALPN, RFC 7301). Only HTTPS servers offer it.
     var usesHTTP2: Bool { get }
+    /// The client, if it has connected to ask for a certificate. `peer` is then `.anonymous`.
+    var applicant: Applicant? { get }
 }
 
 extension SecureChannel {
     package var usesHTTP2: Bool { false }
+    package var applicant: Applicant? { nil }
+}
+
+/// A client of the peer port that asks for a certificate. It may be anybody.
+package struct Applicant: Equatable, Sendable {
+    /// The server name (SNI, RFC 6066 §3) by which a client identifies itself as an applicant.
+    static let serverName = "enrollment.holdfast.invalid"
+
+    /// The key that the client has proven to hold, as a SubjectPublicKeyInfo in DER.
+    package let publicKey: [UInt8]
+    /// The node that its certificate names, if that would be accepted but for its dates.
+    package let certifiedNode: NodeID?
+
+    package init(publicKey: [UInt8], certifiedNode: NodeID?) {
+        self.publicKey = publicKey
+        self.certifiedNode = certifiedNode
+    }
 }
 
 /// The identity that a peer has proven.

@@ -16,7 +16,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
     }
 
     private enum Purpose: Sendable {
-        case peers(ClusterID, isRevoked: @Sendable (NodeID) -> Bool)
+        case peers(NodeTrust)
         case https
     }
 
@@ -30,19 +30,41 @@ package struct TLSChannelSecurity: ChannelSecurity {
     /// - Parameters:
     ///   - identity: This node's certificate and key.
     ///   - authority: The cluster's CA certificate in PEM, or several during a rotation.
+    ///   - now: The clock by which certificates expire.
     ///   - isRevoked: Called in every handshake. It must not block.
     /// - Throws: `CertificateError` if a certificate or key is unreadable or they don't match.
     package static func peers(
         identity: CertifiedKey, authority: String, cluster: ClusterID,
+        now: @escaping @Sendable () -> Timestamp,
         isRevoked: @escaping @Sendable (NodeID) -> Bool
     ) throws(CertificateError) -> TLSChannelSecurity {
         let trust = Trust.authorities(authority)
+        let nodes = NodeTrust(
+            cluster: cluster,
+            intermediateStart: try CertificateChain(pem: identity.certificatePEM).intermediateStart,
+            now: now, isRevoked: isRevoked)
+        // A joining node has only the root's fingerprint, so the server presents the root too.
+        let rooted = identity.with(certificatePEM: identity.certificatePEM + "\n" + authority)
         return TLSChannelSecurity(
-            purpose: .peers(cluster, isRevoked: isRevoked),
+            purpose: .peers(nodes),
             server: try TLSContext(
-                .server(requiresClientCertificate: true), identity: identity, trust: trust),
-            client: try TLSContext(
-                .client, identity: identity, trust: trust))
+                .server(requiresClientCertificate: true), identity: rooted, trust: trust),
+            client: try TLSContext(.client, identity: identity, trust: trust))
+    }
+
+    /// Returns the configuration of a node that has no certificate yet, for one call of `apply`.
+    ///
+    /// - Parameter rootFingerprint: The SHA-256 of the public key of the cluster's root.
+    /// - Throws: `CertificateError` if `identity` is unreadable.
+    package static func joining(
+        identity: CertifiedKey, rootFingerprint: [UInt8], cluster: ClusterID,
+        now: @escaping @Sendable () -> Timestamp
+    ) throws(CertificateError) -> TLSChannelSecurity {
+        let nodes = NodeTrust(
+            cluster: cluster, rootFingerprint: rootFingerprint, now: now, isRevoked: { _ in false })
+        return TLSChannelSecurity(
+            purpose: .peers(nodes), server: nil,
+            client: try TLSContext(.client, identity: identity, trust: nil))
     }
 
     /// Returns the configuration for HTTPS, where only the server presents a certificate.
@@ -84,20 +106,43 @@ package struct TLSChannelSecurity: ChannelSecurity {
         }
     }
 
+    /// Connects to a node of the cluster as an `Applicant`.
+    ///
+    /// - Throws: `StreamError`, as `secure` does.
+    package func apply(
+        to node: NodeID, over stream: any ByteStream, deadline: Instant
+    ) async throws(StreamError) -> any SecureChannel {
+        do throws(StreamError) {
+            guard case .peers(let trust) = self.purpose else { throw Self.mixedPurposes }
+            let connection = try self.connection(self.client, over: stream)
+            try connection.request(serverName: Applicant.serverName)
+            let channel = try TLSChannel(
+                connection, check: PeerVerifier(.server(node, trust)), over: stream)
+            try await channel.handshake(by: deadline)
+            return channel
+        } catch {
+            stream.close()
+            throw error
+        }
+    }
+
+    private static let mixedPurposes = StreamError.insecure(
+        "peer and HTTPS configurations cannot be mixed")
+
     private func channel(
         over stream: any ByteStream, as role: ChannelRole
     ) throws(StreamError) -> TLSChannel {
         switch (role, self.purpose) {
-        case (.server, .peers(let cluster, let isRevoked)):
-            let check = PeerVerifier(.node(nil, cluster, isRevoked: isRevoked))
+        case (.server, .peers(let trust)):
+            let check = PeerVerifier(.client(trust))
             return try TLSChannel(
                 try self.connection(self.server, over: stream), check: check, over: stream)
         case (.server, .https):
             let check = PeerVerifier(.validChain)
             return try TLSChannel(
                 try self.connection(self.server, over: stream), check: check, over: stream)
-        case (.client(let node), .peers(let cluster, let isRevoked)):
-            let check = PeerVerifier(.node(node, cluster, isRevoked: isRevoked))
+        case (.client(let node), .peers(let trust)):
+            let check = PeerVerifier(.server(node, trust))
             return try TLSChannel(
                 try self.connection(self.client, over: stream), check: check, over: stream)
         case (.clientOfHost(let host), .https):
@@ -105,7 +150,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
             try connection.expect(host: host)
             return try TLSChannel(connection, check: PeerVerifier(.validChain), over: stream)
         case (.client, .https), (.clientOfHost, .peers):
-            throw .insecure("peer and HTTPS configurations cannot be mixed")
+            throw Self.mixedPurposes
         }
     }
 

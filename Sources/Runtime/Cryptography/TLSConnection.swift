@@ -89,6 +89,13 @@ final class TLSConnection: @unchecked Sendable {
         }
     }
 
+    /// Sends a server name (SNI) that the peer's certificate need not have.
+    func request(serverName: String) throws(StreamError) {
+        guard holdfast_ssl_set_server_name(self.ssl, serverName) == 1 else {
+            throw Self.error(of: nil)
+        }
+    }
+
     var usesHTTP2: Bool { holdfast_ssl_uses_http2(self.ssl) == 1 }
 
     // MARK: Plaintext

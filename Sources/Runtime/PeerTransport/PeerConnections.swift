@@ -247,6 +247,9 @@ package final class PeerConnections: Peers {
                 channel = try await self.context.security.secure(
                     stream, as: .server, deadline: deadline)
             } catch { throw .stream(error) }
+            if let applicant = channel.applicant {
+                return await self.responder.enroll(applicant, over: channel)
+            }
             if case .node(let node, _, let roles) = channel.peer, roles.contains(.cache) {
                 return await self.responder.adopt(channel, of: node)
             }

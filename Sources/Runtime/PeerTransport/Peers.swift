@@ -73,10 +73,17 @@ package protocol PeerResponder: Sendable {
 
     /// Takes over the connection of a cache node, which speaks HTTP and can't make calls.
     func adopt(_ channel: any SecureChannel, of node: NodeID) async
+
+    /// Takes over the connection of a client that asks for a certificate, and can't make calls.
+    func enroll(_ applicant: Applicant, over channel: any SecureChannel) async
 }
 
 extension PeerResponder {
     package func adopt(_ channel: any SecureChannel, of node: NodeID) async { channel.close() }
+
+    package func enroll(_ applicant: Applicant, over channel: any SecureChannel) async {
+        channel.close()
+    }
 }
 
 /// One of the two connections from a node to a peer, which keep small calls from queuing behind

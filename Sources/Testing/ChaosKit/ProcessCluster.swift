@@ -146,7 +146,7 @@ package actor ProcessCluster {
     // MARK: - Starting and stopping
 
     /// Starts a node's process without waiting for it to be ready.
-    package func start(_ node: NodeID) async throws(ProcessClusterError) {
+    package func start(_ node: NodeID, arguments: [String] = []) async throws(ProcessClusterError) {
         if let process = self.processes[node], process.isRunning { throw .alreadyRunning(node) }
         let directory = self.directory(of: node)
         let log = directory + "/log"
@@ -157,7 +157,7 @@ package actor ProcessCluster {
             arguments: [
                 "--pdeathsig", "KILL", self.plan.program, "server", "--identity",
                 directory + "/identity", "--data", directory + "/data",
-            ] + self.plan.nodeArguments,
+            ] + self.plan.nodeArguments + arguments,
             output: .appended(path: log), errors: .appended(path: log))
         do throws(ProcessError) {
             self.processes[node] = try await self.environment.start(command)

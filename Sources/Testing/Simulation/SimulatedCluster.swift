@@ -274,7 +274,8 @@ extension NodeError {
     fileprivate var isTransient: Bool {
         switch self {
         case .file, .store, .cannotListen, .stopped: true
-        case .identity, .foreignData, .dataGone, .notMounted, .damaged, .diskFailing: false
+        case .identity, .cannotJoin, .foreignData, .dataGone, .notMounted, .damaged, .diskFailing:
+            false
         }
     }
 }

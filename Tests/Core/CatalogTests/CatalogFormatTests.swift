@@ -70,7 +70,8 @@ import Wire
                 ].map { RewrappedSecret(place: $0, old: [1, 2], new: [3]) }),
             .retireMasterKey(
                 RetireMasterKey(key: MasterKeyTests.masterKey(6), tableVersion: 9)),
-        ] + BackupTests.operations + DeletionFormatTests.operations + RepairTests.operations
+        ] + BackupTests.operations + EnrollmentTests.operations + DeletionFormatTests.operations
+            + RepairTests.operations
             + RestoreTests.operations
             + SlotMoveFormatTests.operations + VersionSamples.operations + DriveSamples.operations
     }
@@ -135,6 +136,7 @@ import Wire
             .masterKeys, .configuration,
             .cluster,
             .tables(known: TableVersions(layout: LayoutVersion(3), groupTable: 4, nodes: 5)),
+            AnyQuery(EnrollmentQuery(NodeID(9))),
             .nodes, .groupTable, .linkKeys, .incarnation,
             .deletions(
                 ListDeletions(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true)),
@@ -206,7 +208,7 @@ import Wire
                 ClusterTables(
                     layout: bootstrap.layout, groupTable: bootstrap.groupTable,
                     nodes: ClusterTables.Nodes(version: 3, records: bootstrap.nodes))),
-            .nodes(bootstrap.nodes),
+            .nodes(bootstrap.nodes), EnrollmentTests.answer(bootstrap.nodes[0]),
             .groupTable(bootstrap.groupTable), .linkKeys([bootstrap.linkKey]), .incarnation(7),
             .configuration([1, 2, 3]),
             .found(AnyAnswer([1, 2], to: BucketSettingQuery.self)),

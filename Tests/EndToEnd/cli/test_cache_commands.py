@@ -28,7 +28,7 @@ def test_an_operator_adds_configures_purges_and_removes_a_cache_node(tmp_path):
         assert "127.0.0.2" not in (directory / "env").read_text()
         assert run("holdfast cache set 2 --max-staleness 1m") == (
             f"node 2: http://127.0.0.2:{base + 2}, networks 127.0.0.0/8, max staleness 1m, forwarding off\n")
-        assert "--url" in run("! holdfast node add --roles cache --host lisbon.org 2>&1")
+        assert "--url" in run("! holdfast node add --roles cache 2>&1")
         assert "its own host" in run("! holdfast cache set 2 --url http://127.0.0.1:1 2>&1")
 
         content = os.urandom(1 << 20)

@@ -76,3 +76,18 @@ def test_the_certificate_files_are_renamed_and_serve_https(recorded, tmp_path):
             "Authorization": f"Bearer {cluster.sign_in('ada', PASSWORD).token}"})
         assert ssl.DER_cert_to_PEM_cert(connection.sock.getpeercert(True)) in (identity / "server.pem").read_text()
         assert connection.getresponse().read() == b"hello"
+
+
+def test_it_gets_an_intermediate_and_then_admits_a_node(recorded, tmp_path):
+    with recorded as cluster:
+        assert "rotate-intermediate" in cluster.admin("node", "add", fails=True)
+        assert "authority/ca.pem" in cluster.admin("key", "rotate-intermediate")
+        cluster.invite(2, "--roles", "edge")
+        cluster.start(2)
+        context = ssl.create_default_context(cafile=tmp_path / "authority/ca.pem")
+        context.verify_flags |= ssl.VERIFY_X509_STRICT
+        for node in (1, 2):
+            connection = http.client.HTTPSConnection(cluster.setting(node, "https"), context=context)
+            connection.request("GET", "/v1/me", headers={
+                "Authorization": f"Bearer {cluster.sign_in('ada', PASSWORD).token}"})
+            assert connection.getresponse().status == 200

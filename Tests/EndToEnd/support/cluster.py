@@ -125,8 +125,21 @@ class Cluster:
         for node in nodes if wait else ():
             wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)
 
+    def invite(self, node, *options, host="127.0.0.1"):
+        """Prepares the next node, which joins when it is started. `options` go to `holdfast node add`."""
+        port = int(self.setting(1, "edge").rpartition(":")[2]) - 1 + node
+        url = ("--url", f"http://{host}:{port}") if "cache" in options else ()
+        words = ["--join", self.admin("node", "add", *options, *url).split()[-1]]
+        for name, offset in (("http", 0), ("admin", 100), ("peer", 200), ("https", 400)):
+            words += [f"--{name}-listen", f"{host}:{port + offset}"]
+        (self.directory / f"node-{node}").mkdir()
+        (self.directory / f"node-{node}/options").write_text("\n".join(words))
+
     def is_ready(self, node):
         assert self.processes[node].poll() is None, self.log_tails()
+        home = self.directory / f"node-{node}"
+        if (home / "options").exists() and not (home / "identity/running.conf").exists():
+            return False
         with contextlib.closing(http.client.HTTPConnection(self.setting(node, "admin"), timeout=2)) as admin:
             try:
                 admin.request("GET", "/readyz")

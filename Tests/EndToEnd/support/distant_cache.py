@@ -115,7 +115,9 @@ class ClusterWithCache(Cluster):
             super().__enter__()
             stack.callback(super().__exit__)
             # Its own host keeps the web app's cookie away from it.
-            self.admin("node", "add", "--roles", "cache", "--host", "127.0.0.2")
+            self.invite(self.cache, "--roles", "cache", host="127.0.0.2")
+            self.start(self.cache)
+            self.kill(self.cache)
             self.configure("--networks", "127.0.0.0/8")
             path = self.directory / f"node-{self.cache}/identity/node.conf"
             routes = ",".join(f"{node}@{self.line.to(self.setting(node, 'peer'))}" for node in self.nodes)

@@ -78,10 +78,11 @@ class ProxiedCluster(Cluster):
         with contextlib.ExitStack() as stack:
             super().__enter__()
             stack.callback(super().__exit__)
-            for _ in EDGE_NODES:
-                self.admin("node", "add", "--roles", "edge")
+            for node in EDGE_NODES:
+                self.invite(node, "--roles", "edge")
             self.node_options = self.proxy.node_options
             self.start(*EDGE_NODES)
+            self.admin("node", "list")  # Adds the edges to `env`.
             stack.enter_context(self.proxy.serving(self, EDGE_NODES))
             killer = stack.enter_context(concurrent.futures.ThreadPoolExecutor(1)).submit(self.kill_edges)
             stack.callback(self.stop, killer)

@@ -24,9 +24,8 @@ extension ClusterTests {
                 _ = try await fixture.node(["remove", "5"])
             }
             _ = try await fixture.node(["remove", "5", "--lost"])
-            let made = try await fixture.node(["add"])
-            #expect(made.hasPrefix("added node 6 in zone node-6"))
-            try await cluster.start(new)
+            try await fixture.join(new)
+            #expect(try await fixture.node(["list"]).contains("node 6: active, zone node-6"))
             let all = try await fixture.groups(ofNode: 1)
             try await fixture.untilNode(6, votesIn: all)
             try await written
@@ -82,8 +81,7 @@ extension ClusterTests {
             try await cluster.kill([lost])
             try fixture.environment.files.removeTree(cluster.directory(of: lost) + "/data")
             _ = try await fixture.node(["remove", "3", "--lost"])
-            _ = try await fixture.node(["add", "--zone", "b"])
-            try await cluster.start(new)
+            try await fixture.join(new, ["--zone", "b"])
             try await fixture.untilNode(6, votesIn: try await fixture.groups(ofNode: 1))
             // The lost node's share goes away, and the new node gets one.
             try await fixture.until(["layout", "show", "--dir", cluster.plan.directory]) { lines in
@@ -124,6 +122,25 @@ extension ClusterFixture {
     fileprivate func node(_ words: [String]) async throws -> String {
         try await self.holdfast(
             ["node", words[0], "--dir", self.cluster.plan.directory] + words.dropFirst())
+    }
+
+    /// Starts a new node with a join token, on the ports that follow those of the others.
+    fileprivate func join(_ node: NodeID, _ options: [String] = []) async throws {
+        let command = try await self.node(["add"] + options)
+        let token = try #require(command.split(whereSeparator: \.isWhitespace).last)
+        let port = Int(self.cluster.edge(of: NodeID(1)).address.port) - 1 + Int(node.rawValue)
+        let listeners = [("http", 0), ("admin", 100), ("peer", 200), ("https", 400)]
+            .flatMap { ["--\($0)-listen", "127.0.0.1:\(port + $1)"] }
+        let home = self.cluster.directory(of: node)
+        try self.environment.files.makeDirectory(home)
+        try await self.cluster.start(node, arguments: ["--join", String(token)] + listeners)
+        let end = self.environment.now + Self.timeout
+        while try self.environment.files.status(home + "/identity/running.conf") == nil {
+            guard self.environment.now < end else {
+                throw TestError(await self.cluster.logTail(of: node))
+            }
+            try await self.environment.loops[0].sleep(for: .milliseconds(50))
+        }
     }
 
     /// Returns the groups in which a node votes, as `holdfast node list` prints them.

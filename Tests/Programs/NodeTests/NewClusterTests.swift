@@ -41,6 +41,7 @@ import Testing
         for identity in cluster.identities {
             let isVoter = voters.contains(identity.configuration.node)
             #expect((identity.masterKeys != nil) == isVoter)
+            #expect((identity.intermediate != nil) == isVoter)
             #expect((identity.bootstrap != nil) == isVoter)
             #expect((identity.administrator?.isAdministrator == true) == isVoter)
             #expect(identity.configuration.roles == (isVoter ? .all : [.store, .edge]))
@@ -73,7 +74,8 @@ import Testing
         for identity in cluster.identities {
             _ = try TLSChannelSecurity.peers(
                 identity: identity.node, authority: identity.authority,
-                cluster: cluster.cluster, isRevoked: { _ in false })
+                cluster: cluster.cluster, now: { Timestamp(milliseconds: 0) },
+                isRevoked: { _ in false })
             _ = try TLSChannelSecurity.https(certificate: identity.server)
             #expect(identity.authority == cluster.authority.pem.certificatePEM)
             #expect(!identity.node.certificatePEM.contains("PRIVATE"))

@@ -9,7 +9,7 @@ struct TLSFixture {
     let cluster: ClusterID
     let authority: CertificateAuthority
 
-    /// OpenSSL validates certificates against the real clock, so they must be valid now.
+    /// OpenSSL validates HTTPS certificates against the real clock, so they must be valid now.
     init(clusterByte: UInt8) throws {
         self.cluster = try #require(ClusterID(bytes: [UInt8](repeating: clusterByte, count: 16)))
         self.authority = try CertificateAuthority.create(cluster: self.cluster, now: Self.today)
@@ -20,8 +20,7 @@ struct TLSFixture {
     func node(
         _ number: UInt32, roles: NodeRoles = [], at time: Timestamp = today
     ) throws -> CertifiedKey {
-        try self.authority.issue(
-            node: NodeID(number), roles: roles, names: ["127.0.0.1", "localhost"], now: time)
+        try self.authority.issue(node: NodeID(number), roles: roles, now: time)
     }
 
     func peers(
@@ -31,11 +30,11 @@ struct TLSFixture {
     }
 
     func peers(
-        identity: CertifiedKey, revoked: Set<NodeID> = []
+        identity: CertifiedKey, revoked: Set<NodeID> = [], at time: Timestamp = today
     ) throws -> TLSChannelSecurity {
         try TLSChannelSecurity.peers(
             identity: identity, authority: self.authority.pem.certificatePEM,
-            cluster: self.cluster, isRevoked: { revoked.contains($0) })
+            cluster: self.cluster, now: { time }, isRevoked: { revoked.contains($0) })
     }
 }
 

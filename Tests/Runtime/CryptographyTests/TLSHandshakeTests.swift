@@ -60,7 +60,7 @@ import Testing
         // The client trusts our CA, but its own certificate comes from another.
         let client = try TLSChannelSecurity.peers(
             identity: try self.theirs.node(1), authority: self.ours.authority.pem.certificatePEM,
-            cluster: self.ours.cluster, isRevoked: { _ in false })
+            cluster: self.ours.cluster, now: { TLSFixture.today }, isRevoked: { _ in false })
         let handshake = Handshake(
             client, as: .client(of: NodeID(2)), with: try self.ours.peers(2))
         #expect("\(String(describing: handshake.serverError))".contains("certificate rejected"))
@@ -74,10 +74,10 @@ import Testing
             self.ours.authority.pem.certificatePEM + self.theirs.authority.pem.certificatePEM
         let client = try TLSChannelSecurity.peers(
             identity: try self.ours.node(1), authority: both, cluster: self.ours.cluster,
-            isRevoked: { _ in false })
+            now: { TLSFixture.today }, isRevoked: { _ in false })
         let server = try TLSChannelSecurity.peers(
             identity: try self.theirs.node(2), authority: both, cluster: self.theirs.cluster,
-            isRevoked: { _ in false })
+            now: { TLSFixture.today }, isRevoked: { _ in false })
         let handshake = Handshake(client, as: .client(of: NodeID(2)), with: server)
         #expect("\(String(describing: handshake.clientError))".contains("issued for cluster bbbb"))
     }
@@ -120,8 +120,9 @@ import Testing
     @Test func `a client without a certificate is refused where nodes are expected`() throws {
         let client = try TLSChannelSecurity.https(
             trust: .authorities(self.ours.authority.pem.certificatePEM))
+        let https = try self.ours.authority.issueServer(names: ["localhost"], now: TLSFixture.today)
         let handshake = Handshake(
-            client, as: .clientOfHost("localhost"), with: try self.ours.peers(2))
+            client, as: .clientOfHost("localhost"), with: try self.ours.peers(identity: https))
         #expect("\(String(describing: handshake.serverError))".contains("sent no certificate"))
     }
 
@@ -198,7 +199,7 @@ import Testing
         let again = try CertificateAuthority(self.ours.authority.pem)
         #expect(again.cluster == self.ours.cluster)
         let identity = try again.issue(
-            node: NodeID(7), roles: .all, names: [], now: TLSFixture.today)
+            node: NodeID(7), roles: .all, now: TLSFixture.today)
         let handshake = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(7)),
             with: try self.ours.peers(identity: identity))

@@ -66,9 +66,9 @@ import Testing
                 return try (1...2).map {
                     try TLSChannelSecurity.peers(
                         identity: authority.issue(
-                            node: NodeID($0), roles: .all, names: ["127.0.0.1"], now: today),
+                            node: NodeID($0), roles: .all, now: today),
                         authority: authority.pem.certificatePEM, cluster: cluster,
-                        isRevoked: { _ in false })
+                        now: { today }, isRevoked: { _ in false })
                 }
             }
         }

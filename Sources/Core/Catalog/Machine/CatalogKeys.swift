@@ -20,6 +20,7 @@ package enum CatalogKeys {
         case repairLedger = 0x0b
         case node = 0x10
         case linkKey = 0x11
+        case enrollment = 0x12
         case backupStatus = 0x15
         case backupLease = 0x16
         case restore = 0x18

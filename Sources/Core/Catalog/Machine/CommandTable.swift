@@ -134,6 +134,8 @@ package enum CommandTable {
         Bootstrap.self,
         FinishBootstrap.self,
         RegisterNode.self,
+        CreateJoinToken.self,
+        EnrollNode.self,
         SetEdgePorts.self,
         SetNodeAddress.self,
         AllocateIncarnation.self,

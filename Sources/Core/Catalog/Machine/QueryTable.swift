@@ -92,6 +92,7 @@ package enum QueryTable {
         ClusterQuery.self,
         TablesQuery.self,
         NodesQuery.self,
+        EnrollmentQuery.self,
         GroupTableQuery.self,
         IncarnationQuery.self,
     ]

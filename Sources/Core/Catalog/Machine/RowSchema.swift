@@ -34,9 +34,8 @@ package enum RowSchema {
     /// Returns `nil` for index entries, which have no value, and for values that aren't validated.
     private static func type(of kind: CatalogKeys.Kind) -> (any WireMessage.Type)? {
         switch kind {
-        case .sessionCount, .incarnation, .maxNodeID, .nodesVersion, .manifestReferences,
-            .nullVersion:
-            StoredCount.self
+        case .sessionCount, .incarnation, .maxNodeID, .nodesVersion: StoredCount.self
+        case .manifestReferences, .nullVersion: StoredCount.self
         case .applied: AppliedPosition.self
         case .cluster: Cluster.self
         case .layout: Layout.self
@@ -44,6 +43,7 @@ package enum RowSchema {
         case .masterKeys: MasterKeys.self
         case .repairLedger: RepairLedger.self
         case .node: NodeRecord.self
+        case .enrollment: Enrollment.self
         case .linkKey: LinkKey.self
         case .backupStatus: BackupStatus.self
         case .backupLease: BackupLease.self

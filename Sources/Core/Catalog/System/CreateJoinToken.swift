@@ -1,0 +1,55 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Reserves a node ID for the holder of a join token, and deletes the tokens that have expired.
+package struct CreateJoinToken: Command {
+    package static let rules = CommandRules(
+        tag: 154, scope: .systemGroup, proposer: .operator, isIdempotent: true)
+
+    package let offer: JoinOffer
+    package init(_ offer: JoinOffer) { self.offer = offer }
+
+    package enum Outcome: CommandOutcome {
+        case joinTokenCreated(NodeID)
+
+        package func encode(into writer: inout ByteWriter) {
+            switch self {
+            case .joinTokenCreated(let node): writer.write(tag: 154) { $0.write(node.rawValue) }
+            }
+        }
+
+        package init(from reader: inout ByteReader) throws(FormatError) {
+            guard try reader.read(UInt8.self) == 154 else { throw reader.unknownOutcome }
+            self = .joinTokenCreated(NodeID(try reader.read()))
+        }
+    }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let rows = CatalogFamilies.rows
+        let cursor = entry.view.scan(rows, KeyRange(prefix: Enrollment.keys))
+        var expired: [[UInt8]] = []
+        while let pair = try cursor.next() {
+            let row: Enrollment = try CatalogView.decode(pair.value, of: rows, pair.key)
+            guard case .invited(let offer) = row else { continue }
+            if offer == self.offer {
+                let number = pair.key.suffix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+                return .joinTokenCreated(NodeID(number))
+            }
+            if offer.expires <= entry.now { expired.append(pair.key) }
+        }
+        for key in expired { entry.delete(rows, key) }
+        let node = NodeID(try entry.view.maxNodeID().rawValue &+ 1)
+        entry.system.setMaxNodeID(node)
+        entry.put(rows, Enrollment.key(of: node), Enrollment.invited(self.offer).row)
+        return .joinTokenCreated(node)
+    }
+}
+
+extension CreateJoinToken: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.write(self.offer) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try JoinOffer(from: &reader))
+    }
+}

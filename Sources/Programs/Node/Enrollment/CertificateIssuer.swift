@@ -1,0 +1,193 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import IORuntime
+import MetaNode
+import PeerTransport
+import Placement
+import Primitives
+import Telemetry
+import Wire
+
+/// Answers applicants. A meta node certifies recorded nodes with their recorded roles, and
+/// recognizes them by their keys. Any other node passes the application on to one.
+struct CertificateIssuer: Sendable {
+    /// Shorter than the applicant's timeout, so that it learns the reason of a failure.
+    private static let clusterTimeout: Duration = .seconds(3)
+
+    let renewal: CertificateRenewal
+    let cluster: ClusterClient
+    let meta: MetaNode?
+
+    var masterKeys: MasterKeyRing? { self.meta?.masterKeys.ring }
+    private var environment: any Environment { self.renewal.environment }
+
+    func serve(_ applicant: Applicant, over channel: any SecureChannel) async {
+        await EnrollmentExchange.serve(channel) { request in
+            do throws(EnrollmentError) {
+                switch request {
+                case .install(let intermediate):
+                    try await self.renewal.install(Credentials(intermediate: intermediate))
+                    return EnrollmentResponse(result: .success(Credentials()))
+                case .apply(let application) where self.meta == nil:
+                    return try await self.forward(
+                        ForwardedApplication(applicant: applicant, application: application))
+                case .apply(let application):
+                    let credentials = try await self.answer(application, from: applicant)
+                    return EnrollmentResponse(result: .success(credentials))
+                }
+            } catch { return EnrollmentResponse(result: .failure(error)) }
+        }
+    }
+
+    /// Returns what a node lacks, after recording its key if it has none yet.
+    ///
+    /// - Parameter isForwarded: Whether an edge vouches for the applicant, which it may do only for
+    ///   cache nodes.
+    func answer(
+        _ application: Application, from applicant: Applicant, isForwarded: Bool = false
+    ) async throws(EnrollmentError) -> Credentials {
+        let intermediate = self.renewal.credentials.intermediate
+        let missing = EnrollmentError.unavailable(
+            "the cluster has no intermediate certificate; run `holdfast key rotate-intermediate`")
+        // Checked first, so that the token isn't used up.
+        guard intermediate != nil || application.secret == nil else { throw missing }
+        let record = try await self.authenticate(application, applicant, isForwarded: isForwarded)
+        var credentials = Credentials()
+        if let intermediate {
+            let policy = RenewalPolicy(intermediate: intermediate, now: self.environment.wallClock)
+            do throws(CertificateError) {
+                credentials = try policy.renew(
+                    application, publicKey: applicant.publicKey, roles: record.roles,
+                    cacheURL: record.cacheSite?.url)
+            } catch { throw .refused("\(error)") }
+        }
+        if record.roles.contains(.meta) {
+            if credentials.certificate != nil { credentials.intermediate = intermediate?.text }
+            let keys = self.masterKeys?.keys ?? []
+            let newer = application.newestMasterKey.map { newest in
+                Array(keys.drop { $0.id != newest }.dropFirst())
+            }
+            credentials.masterKeys = MasterKeyRing(newer ?? keys)?.text
+        }
+        if application.secret != nil {
+            credentials.root = self.renewal.credentials.rootPEM
+            credentials.configuration = try await self.configuration(of: record).text
+        }
+        guard intermediate != nil || credentials != Credentials() else { throw missing }
+        return credentials
+    }
+
+    private func authenticate(
+        _ application: Application, _ applicant: Applicant, isForwarded: Bool
+    ) async throws(EnrollmentError) -> NodeRecord {
+        let (node, deadline) = (application.node, self.environment.now + Self.clusterTimeout)
+        let key = TokenHash(hashing: applicant.publicKey)
+        let secret = application.secret.map { TokenHash(hashing: $0) }
+        // A stale replica is enough for a renewal: keys never change, and peers reject a removed
+        // node whatever certificate it has.
+        let known = try await self.read(node, secret == nil ? .local : .linearizable, by: deadline)
+        guard known.record?.isRemoved != true, !self.renewal.known.removed.contains(node) else {
+            throw .refused("node \(node) was removed from the cluster")
+        }
+        var roles = known.record?.roles
+        if case .invited(let offer) = known.enrollment { roles = offer.roles }
+        let refusal = EnrollmentError.refused(
+            secret == nil
+                ? "the key is not that of node \(node)"
+                : "the join token is wrong, expired or used")
+        guard let roles, roles == .cache || !isForwarded,
+            known.enrollment?.admits(key: key, secret: secret, at: self.environment.wallClock)
+                ?? (applicant.certifiedNode == node)
+        else { throw refusal }
+        if case .enrolled = known.enrollment, let record = known.record { return record }
+
+        guard secret == nil || SocketAddress(application.address) != nil else { throw refusal }
+        let command = EnrollNode(node: node, key: key, secret: secret, address: application.address)
+        let outcome = try await self.calling { () async throws(ClusterError) in
+            try await self.cluster.propose(command, in: .system, deadline: deadline)
+        }
+        guard outcome == .success(.nodeEnrolled),
+            let record = try await self.read(node, .linearizable, by: deadline).record
+        else { throw refusal }
+        if secret != nil {
+            self.renewal.logger.info(
+                "admitted a new node", ["peer": node, "address": application.address])
+        }
+        return record
+    }
+
+    /// Returns the `node.conf` of a joining node. A cache node knows only the edges.
+    private func configuration(
+        of record: NodeRecord
+    ) async throws(EnrollmentError) -> NodeConfiguration {
+        try await self.calling { () async throws(ClusterError) in
+            try await self.cluster.refreshTables(by: self.environment.now + Self.clusterTimeout)
+        }
+        let isCache = record.roles == .cache
+        var peers: [NodeID: SocketAddress] = [:]
+        for other in self.cluster.nodes where other.isPeer && other.id != record.id {
+            if !isCache || other.roles.contains(.edge) {
+                peers[other.id] = SocketAddress(other.address)
+            }
+        }
+        let groups = self.cluster.groupTable?.groups ?? []
+        // The node itself isn't listed as a voter: the groups add it through their logs.
+        let voters = Set(groups.flatMap(\.voters)).filter { !isCache && peers[$0] != nil }
+        return NodeConfiguration(
+            cluster: self.renewal.configuration.cluster, node: record.id,
+            zone: record.descriptor.zone, roles: record.roles, peers: peers,
+            voters: voters.sorted(), groups: groups.map(\.id))
+    }
+
+    private func read(
+        _ node: NodeID, _ freshness: Freshness, by deadline: Instant
+    ) async throws(EnrollmentError) -> EnrollmentQuery.Answer {
+        let result = try await self.calling { () async throws(ClusterError) in
+            try await self.cluster.query(
+                EnrollmentQuery(node), in: .system, freshness: freshness, deadline: deadline)
+        }
+        guard let answer = result.found else { throw .unavailable("group 0 returned no result") }
+        return answer
+    }
+
+    private func calling<Value>(
+        _ work: () async throws(ClusterError) -> Value
+    ) async throws(EnrollmentError) -> Value {
+        do throws(ClusterError) { return try await work() } catch { throw .unavailable("\(error)") }
+    }
+
+    // MARK: Forwarding
+
+    /// Serves `MetaCallKind.forwardedApplication`.
+    func answer(_ request: PeerRequest) async -> PeerReply {
+        guard let forwarded = try? ForwardedApplication(decoding: request.head) else {
+            return .refused(code: MetaCallRefusal.malformed, message: "malformed application")
+        }
+        let result: Result<Credentials, EnrollmentError>
+        do throws(EnrollmentError) {
+            result = .success(
+                try await self.answer(
+                    forwarded.application, from: forwarded.applicant, isForwarded: true))
+        } catch { result = .failure(error) }
+        return .response(PeerResponse(head: EnrollmentResponse(result: result).encoded))
+    }
+
+    private func forward(
+        _ forwarded: ForwardedApplication
+    ) async throws(EnrollmentError) -> EnrollmentResponse {
+        let request = PeerRequest(kind: MetaCallKind.forwardedApplication, head: forwarded.encoded)
+        let deadline = self.environment.now + EnrollmentExchange.timeout
+        let issuers = self.cluster.nodes.filter { $0.isPeer && $0.roles.contains(.meta) }
+        for issuer in self.renewal.configuration.roles.contains(.edge) ? issuers : [] {
+            let timeout = min(deadline, self.environment.now + Self.clusterTimeout)
+            if let response = try? await self.cluster.peers.call(
+                issuer.id, request, deadline: timeout),
+                let decoded = try? EnrollmentResponse(decoding: response.head)
+            {
+                return decoded
+            }
+        }
+        throw .unavailable("node \(self.cluster.node) reaches no meta node")
+    }
+}

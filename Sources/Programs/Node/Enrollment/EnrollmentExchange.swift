@@ -1,0 +1,89 @@
+import Cryptography
+import IORuntime
+import Primitives
+import Wire
+
+/// One request and its response on an `Applicant`'s connection. Each is preceded by its length.
+enum EnrollmentExchange {
+    static let requestLimitBytes = 16 << 10
+    /// Enough for a `node.conf` with thousands of peers.
+    static let responseLimitBytes = 1 << 20
+    static let timeout: Duration = .seconds(5)
+
+    /// Sends a request to a node. Call it on the environment's first loop.
+    static func send(
+        _ request: EnrollmentRequest, to contact: JoinToken.Contact, security: TLSChannelSecurity,
+        in environment: any Environment
+    ) async throws(EnrollmentError) -> Credentials {
+        let deadline = environment.now + Self.timeout
+        let response: EnrollmentResponse
+        do throws(StreamError) {
+            let stream = try await environment.connect(
+                to: contact.address, on: environment.loops[0], deadline: deadline)
+            let channel = try await security.apply(
+                to: contact.node, over: stream, deadline: deadline)
+            defer { channel.close() }
+            try await Self.write(request, to: channel, by: deadline)
+            response = try await Self.read(from: channel, Self.responseLimitBytes, by: deadline)
+        } catch { throw .unavailable("node \(contact.node) at \(contact.address): \(error)") }
+        return try response.result.get()
+    }
+
+    /// Answers the request on a connection, and closes it.
+    static func serve(
+        _ channel: any SecureChannel, _ answer: (EnrollmentRequest) async -> EnrollmentResponse
+    ) async {
+        defer { channel.close() }
+        let deadline = channel.loop.now + Self.timeout
+        do throws(StreamError) {
+            let request: EnrollmentRequest = try await Self.read(
+                from: channel, Self.requestLimitBytes, by: deadline)
+            try await Self.write(await answer(request), to: channel, by: deadline)
+            // Closing now would discard unsent bytes, so wait for the client to close.
+            _ = try await Self.read(1, from: channel, by: deadline)
+        } catch {
+            // The client reports its own failures.
+        }
+    }
+
+    private static func write(
+        _ message: some WireMessage, to channel: any SecureChannel, by deadline: Instant
+    ) async throws(StreamError) {
+        let bytes = message.encoded
+        var writer = ByteWriter()
+        writer.writeBigEndian(UInt32(clamping: bytes.count))
+        try await channel.write(writer.bytes + bytes, by: deadline)
+    }
+
+    private static func read<Message: WireMessage>(
+        from channel: any SecureChannel, _ limitBytes: Int, by deadline: Instant
+    ) async throws(StreamError) -> Message {
+        let count = try await Self.read(4, from: channel, by: deadline)
+            .reduce(0) { $0 << 8 | Int($1) }
+        guard count <= limitBytes else { throw .insecure("the message is too large") }
+        let bytes = try await Self.read(count, from: channel, by: deadline)
+        do throws(FormatError) { return try Message(decoding: bytes) } catch {
+            throw .insecure("malformed message: \(error)")
+        }
+    }
+
+    private static func read(
+        _ count: Int, from channel: any SecureChannel, by deadline: Instant
+    ) async throws(StreamError) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: count)
+        var filled = 0
+        while filled < count {
+            let result = bytes.withUnsafeMutableBytes { buffer in
+                Result { () throws(StreamError) -> Int? in
+                    try channel.readNow(into: .init(rebasing: buffer[filled...]))
+                }
+            }
+            switch try result.get() {
+            case nil: try await channel.readable(by: deadline)
+            case 0?: throw .endedEarly
+            case let arrived?: filled += arrived
+            }
+        }
+        return bytes
+    }
+}

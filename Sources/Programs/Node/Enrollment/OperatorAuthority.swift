@@ -1,0 +1,132 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import Gateway
+import IORuntime
+import Primitives
+
+/// The operator's commands that need the cluster's root: inviting a node, and replacing the
+/// intermediate. They throw an `OperatorError`.
+package struct OperatorAuthority: Sendable {
+    private let admin: ClusterOperator
+    private let root: CertificateAuthority
+
+    package init(_ admin: ClusterOperator, root: CertifiedKey) throws(OperatorError) {
+        self.admin = admin
+        self.root = try Self.certifying { () throws(CertificateError) in
+            try CertificateAuthority(root)
+        }
+    }
+
+    /// Creates the token with which one node can join.
+    ///
+    /// - Parameters:
+    ///   - zone: The node's zone, or `nil` to choose one when it joins.
+    ///   - url: The URL of a cache node, and `nil` for any other.
+    package func invite(
+        roles: NodeRoles, zone: String? = nil, url: PublicURL? = nil, lifetime: Duration
+    ) async throws(OperatorError) -> JoinToken {
+        let root = try self.rootCertificate()
+        guard root.allowsIntermediate else {
+            throw .refused(
+                "this cluster is from an earlier release and can't certify nodes yet; run "
+                    + "`holdfast key rotate-intermediate` once")
+        }
+        let nodes = try await self.admin.nodes()
+        let site = url.map { CacheSite(url: $0.description) }
+        if let site { try Self.checkHasOwnHost(site, among: nodes) }
+        let environment = self.admin.environment
+        let secret = environment.randomBytes(JoinToken.secretBytes)
+        let offer = JoinOffer(
+            secret: TokenHash(hashing: secret), expires: environment.wallClock + lifetime,
+            roles: roles, zone: zone, cacheSite: site)
+        var contacts: [JoinToken.Contact] = []
+        for contact in Self.contacts(roles == .cache ? .edge : .meta, among: nodes)
+        where contacts.count < JoinToken.maxContacts {
+            let deadline = environment.now + Self.probeTimeout
+            if await self.admin.cluster.responds(contact.node, by: deadline) {
+                contacts.append(contact)
+            }
+        }
+        guard !contacts.isEmpty else { throw .cluster("no node that could admit it responds") }
+        switch try await self.admin.proposeToSystem(CreateJoinToken(offer)) {
+        case .joinTokenCreated(let node):
+            return JoinToken(
+                cluster: self.root.cluster, node: node,
+                rootFingerprint: SHA256.hash(root.publicKey), secret: secret, contacts: contacts)
+        }
+    }
+
+    private static let probeTimeout: Duration = .seconds(1)
+
+    /// Gives the meta nodes a new intermediate. The other nodes follow by themselves.
+    ///
+    /// - Returns: The meta nodes that didn't take it, with the reasons. At least one did.
+    package func rotateIntermediate() async throws(OperatorError) -> [String] {
+        let contacts = Self.contacts(.meta, among: try await self.admin.nodes())
+        let (environment, root) = (self.admin.environment, self.root)
+        let (intermediate, security) = try Self.certifying { () throws(CertificateError) in
+            let now = environment.wallClock
+            let security = try TLSChannelSecurity.peers(
+                identity: try CertifiedKey.selfSigned(now: now), authority: root.pem.certificatePEM,
+                cluster: root.cluster, now: { environment.wallClock }, isRevoked: { _ in false })
+            return (try root.createIntermediate(now: now), security)
+        }
+        var failures: [String] = []
+        for var contact in contacts {
+            contact.address = self.admin.configuration.routes[contact.node] ?? contact.address
+            do throws(EnrollmentError) {
+                _ = try await EnrollmentExchange.send(
+                    .install(intermediate: intermediate.text), to: contact, security: security,
+                    in: environment)
+            } catch { failures.append("\(error)") }
+        }
+        guard failures.count < contacts.count else {
+            throw .refused(
+                "no meta node took the intermediate: \(failures.joined(separator: "; "))")
+        }
+        return failures
+    }
+
+    /// Returns a new certificate for a root of an earlier release, under which HTTPS clients would
+    /// reject an intermediate. Returns `nil` for any other root.
+    package func reissuedRoot() throws(OperatorError) -> String? {
+        guard try !self.rootCertificate().allowsIntermediate else { return nil }
+        return try Self.certifying { () throws(CertificateError) in
+            try self.root.reissued(now: self.admin.environment.wallClock).pem.certificatePEM
+        }
+    }
+
+    /// Checks that a cache node doesn't share its host with another node. Browsers would send it
+    /// that node's cookies, and its certificate would be valid for that node.
+    static func checkHasOwnHost(_ site: CacheSite, among nodes: [NodeRecord]) throws(OperatorError)
+    {
+        let host = RenewalPolicy.host(of: site.url)
+        for node in nodes where node.isPeer {
+            guard let address = SocketAddress(node.address), address.host == host else { continue }
+            throw .refused(
+                "a cache node needs its own host, but \(address.host) is that of node \(node.id); "
+                    + "pass another --url")
+        }
+    }
+
+    private static func contacts(
+        _ role: NodeRoles, among nodes: [NodeRecord]
+    ) -> [JoinToken.Contact] {
+        nodes.filter { $0.isPeer && $0.roles.contains(role) }.compactMap { record in
+            SocketAddress(record.address).map { JoinToken.Contact(node: record.id, address: $0) }
+        }
+    }
+
+    private func rootCertificate() throws(OperatorError) -> CertificateChain {
+        try Self.certifying { () throws(CertificateError) in
+            try CertificateChain(pem: self.root.pem.certificatePEM)
+        }
+    }
+
+    private static func certifying<Value>(
+        _ work: () throws(CertificateError) -> Value
+    ) throws(OperatorError) -> Value {
+        do throws(CertificateError) { return try work() } catch { throw .certificate(error) }
+    }
+}

@@ -1,0 +1,189 @@
+internal import COpenSSL
+package import Primitives
+
+/// A certificate authority of a cluster: its root, whose key the operator keeps, or an
+/// intermediate, which meta nodes hold to certify nodes.
+///
+/// Methods throw a `CertificateError` if OpenSSL fails, or a name or key is invalid.
+package struct CertificateAuthority: Sendable {
+    /// Authorities are replaced when the operator decides so, never because of a date.
+    package static let validity: Duration = .seconds(100 * 365 * 86_400)
+    package static let issuedValidity: Duration = .seconds(90 * 86_400)
+    /// How far certificates are backdated, to tolerate clock skew.
+    package static let backdating: Duration = .seconds(3_600)
+    /// How long after an intermediate's creation nodes still accept its predecessors.
+    package static let overlap: Duration = .seconds(60)
+
+    package let cluster: ClusterID
+    /// The CA certificate and its private key.
+    package let pem: CertifiedKey
+    private let certificate: CertificateHandle
+    private let key: KeyHandle
+
+    /// Creates the root of a new cluster, with a key from OpenSSL's random generator.
+    package static func create(
+        cluster: ClusterID, now: Timestamp
+    ) throws(CertificateError) -> CertificateAuthority {
+        try Self(cluster: cluster, key: CertificateBuilder.makeKey(), under: nil, now: now)
+    }
+
+    /// Creates an intermediate under this root.
+    package func createIntermediate(
+        now: Timestamp
+    ) throws(CertificateError) -> CertificateAuthority {
+        try Self(cluster: self.cluster, key: CertificateBuilder.makeKey(), under: self, now: now)
+    }
+
+    /// Returns this root with a new certificate for the same name and key, so that everything it
+    /// has issued stays valid.
+    package func reissued(now: Timestamp) throws(CertificateError) -> CertificateAuthority {
+        try Self(cluster: self.cluster, key: self.key, under: nil, now: now)
+    }
+
+    private init(
+        cluster: ClusterID, key: KeyHandle, under root: CertificateAuthority?, now: Timestamp
+    ) throws(CertificateError) {
+        let builder = try CertificateBuilder(
+            commonName: "Holdfast \(root == nil ? "cluster" : "intermediate") \(cluster)", key: key,
+            validFrom: now + (.zero - Self.backdating), until: now + Self.validity)
+        try builder.extend(
+            issuer: root?.certificate,
+            [
+                (NID_basic_constraints, "critical,CA:TRUE,pathlen:\(root == nil ? 1 : 0)"),
+                (NID_key_usage, "critical,keyCertSign,cRLSign"),
+                (NID_subject_key_identifier, "hash"),
+                (NID_authority_key_identifier, "keyid:always"),
+                (NID_subject_alt_name, "URI:\(NodeURI.authority(of: cluster))"),
+            ])
+        let certificate = try builder.signed(by: root?.key ?? key)
+        self.pem = CertifiedKey(
+            certificatePEM: try PEM.text(of: certificate), keyPEM: try PEM.text(of: key))
+        (self.cluster, self.certificate, self.key) = (cluster, certificate, key)
+    }
+
+    /// Loads an existing CA.
+    ///
+    /// - Throws: `CertificateError.unreadable`, `.notAnAuthority` or `.keyMismatch` if `pem` is not
+    ///   a valid CA.
+    package init(_ pem: CertifiedKey) throws(CertificateError) {
+        let certificates = try PEM.certificates(in: pem.certificatePEM)
+        guard let certificate = certificates.first,
+            let uri = NodeURI.of(certificate.pointer),
+            let cluster = NodeURI.parseAuthority(uri)
+        else { throw .notAnAuthority }
+        let key = try PEM.privateKey(in: pem.keyPEM)
+        guard X509_check_private_key(certificate.pointer, key.pointer) == 1 else {
+            OpenSSLErrors.clear()
+            throw .keyMismatch
+        }
+        // Encoded again, because the input may have both in one text, or further certificates.
+        self.pem = CertifiedKey(
+            certificatePEM: try PEM.text(of: certificate), keyPEM: try PEM.text(of: key))
+        (self.cluster, self.certificate, self.key) = (cluster, certificate, key)
+    }
+
+    /// Loads an existing CA from its `text`.
+    package init(text: String) throws(CertificateError) {
+        try self.init(CertifiedKey(certificatePEM: text, keyPEM: text))
+    }
+
+    /// The certificate and the private key as one text.
+    package var text: String { self.pem.certificatePEM + self.pem.keyPEM }
+
+    /// The period in which this authority's own certificate is valid.
+    package var period: ClosedRange<Timestamp> { X509Fields.validity(of: self.certificate.pointer) }
+
+    /// Whether this is a root, as opposed to an intermediate.
+    package var isRoot: Bool {
+        let pointer = self.certificate.pointer
+        return X509_NAME_cmp(X509_get_subject_name(pointer), X509_get_issuer_name(pointer)) == 0
+    }
+
+    // MARK: Issuing
+
+    /// Creates a key, and certifies it as that of `node`.
+    package func issue(
+        node: NodeID, roles: NodeRoles, now: Timestamp
+    ) throws(CertificateError) -> CertifiedKey {
+        let pair = try CertifiedKey.selfSigned(now: now)
+        let key = try CertificateChain(pem: pair.certificatePEM).publicKey
+        return pair.with(certificatePEM: try self.certify(key, node: node, roles: roles, now: now))
+    }
+
+    /// Creates a key, and certifies it as that of an HTTPS server.
+    package func issueServer(
+        names: [String], now: Timestamp
+    ) throws(CertificateError) -> CertifiedKey {
+        let pair = try CertifiedKey.selfSigned(now: now)
+        let key = try CertificateChain(pem: pair.certificatePEM).publicKey
+        return pair.with(certificatePEM: try self.certify(key, serverNames: names, now: now))
+    }
+
+    /// Returns the chain in PEM that `node` presents to its peers, as both server and client. It
+    /// names no host, so it is not valid for HTTPS.
+    ///
+    /// - Parameter publicKey: A SubjectPublicKeyInfo in DER.
+    package func certify(
+        _ publicKey: [UInt8], node: NodeID, roles: NodeRoles, now: Timestamp
+    ) throws(CertificateError) -> String {
+        try self.certify(
+            publicKey, commonName: "Holdfast node \(node)",
+            alternativeNames: ["URI:\(NodeURI.text(node, of: self.cluster, roles: roles))"],
+            usage: "serverAuth,clientAuth", now: now)
+    }
+
+    /// Returns the chain in PEM of an HTTPS server, which is not valid as a node's identity.
+    package func certify(
+        _ publicKey: [UInt8], serverNames: [String], now: Timestamp
+    ) throws(CertificateError) -> String {
+        guard let first = serverNames.first else { throw .badName("") }
+        return try self.certify(
+            publicKey, commonName: first, alternativeNames: Self.alternativeNames(serverNames),
+            usage: "serverAuth", now: now)
+    }
+
+    private func certify(
+        _ publicKey: [UInt8], commonName: String, alternativeNames: [String], usage: String,
+        now: Timestamp
+    ) throws(CertificateError) -> String {
+        let parsed = publicKey.withUnsafeBufferPointer { buffer in
+            var cursor = buffer.baseAddress
+            return buffer.isEmpty ? nil : d2i_PUBKEY(nil, &cursor, buffer.count)
+        }
+        guard let parsed else { throw .lastError(from: "d2i_PUBKEY") }
+        let builder = try CertificateBuilder(
+            commonName: commonName, key: KeyHandle(parsed),
+            validFrom: now + (.zero - Self.backdating), until: now + Self.issuedValidity)
+        try builder.extend(
+            issuer: self.certificate,
+            [
+                (NID_basic_constraints, "critical,CA:FALSE"),
+                (NID_key_usage, "critical,digitalSignature"),
+                (NID_ext_key_usage, usage),
+                (NID_subject_key_identifier, "hash"),
+                (NID_authority_key_identifier, "keyid:always"),
+                (NID_subject_alt_name, alternativeNames.joined(separator: ",")),
+            ])
+        let text = try PEM.text(of: builder.signed(by: self.key))
+        return self.isRoot ? text : text + self.pem.certificatePEM
+    }
+
+    /// Formats names in OpenSSL's configuration syntax. The characters are restricted, because a
+    /// comma would inject another name.
+    private static func alternativeNames(_ names: [String]) throws(CertificateError) -> [String] {
+        var texts: [String] = []
+        for name in names {
+            let isNumeric =
+                name.contains(":") || name.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
+            let allowed = isNumeric ? "0123456789abcdefABCDEF.:" : Self.hostCharacters
+            guard !name.isEmpty, name.utf8.count <= 253,
+                name.utf8.allSatisfy({ allowed.utf8.contains($0) })
+            else { throw .badName(name) }
+            texts.append(isNumeric ? "IP:\(name)" : "DNS:\(name)")
+        }
+        return texts
+    }
+
+    private static let hostCharacters =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.*"
+}

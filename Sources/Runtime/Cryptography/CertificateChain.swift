@@ -1,0 +1,81 @@
+internal import COpenSSL
+package import Primitives
+
+/// A certificate and the intermediates that follow it, parsed but not verified.
+package struct CertificateChain: Sendable {
+    /// There is at least one.
+    private let certificates: [CertificateHandle]
+
+    /// - Throws: `CertificateError` if there is no readable certificate.
+    package init(pem: String) throws(CertificateError) {
+        self.certificates = try PEM.certificates(in: pem)
+    }
+
+    private var first: OpaquePointer { self.certificates[0].pointer }
+
+    package var validity: ClosedRange<Timestamp> { X509Fields.validity(of: self.first) }
+
+    /// The certified key, as a SubjectPublicKeyInfo in DER (RFC 5280 §4.1.2.7).
+    package var publicKey: [UInt8] { X509Fields.publicKey(of: self.first) }
+
+    /// The start of the issuing intermediate's validity, by which a cluster's intermediates are
+    /// ordered. It is `nil` if the chain has none.
+    package var intermediateStart: Timestamp? {
+        self.certificates.dropFirst().first.map { X509Fields.validity(of: $0.pointer).lowerBound }
+    }
+
+    /// Whether this CA certificate allows an intermediate below it. Roots of earlier releases
+    /// don't.
+    package var allowsIntermediate: Bool { X509_get_pathlen(self.first) != 0 }
+
+    /// Returns whether the chain's last certificate is signed with the key of `root`.
+    package func ends(at root: CertificateChain) -> Bool {
+        defer { OpenSSLErrors.clear() }
+        return X509_verify(self.certificates.last?.pointer, X509_get0_pubkey(root.first)) == 1
+    }
+
+    /// Returns whether the certificate lists exactly this host name. Wildcards don't match.
+    package func contains(_ host: String) -> Bool {
+        X509_check_host(
+            self.first, host, host.utf8.count, UInt32(X509_CHECK_FLAG_NO_WILDCARDS), nil) == 1
+    }
+
+    /// Returns whether the certificate lists this host name or IP address.
+    package func isValid(for host: String) -> Bool {
+        defer { OpenSSLErrors.clear() }
+        return self.contains(host) || X509_check_ip_asc(self.first, host, 0) == 1
+    }
+}
+
+/// Reads the fields of a certificate that may come from anybody.
+enum X509Fields {
+    /// Returns the validity period. A malformed one lies in the past.
+    static func validity(of certificate: OpaquePointer?) -> ClosedRange<Timestamp> {
+        let epoch = ASN1_TIME_set(nil, 0)
+        defer { ASN1_TIME_free(epoch) }
+        func timestamp(_ time: UnsafePointer<ASN1_TIME>?) -> Timestamp {
+            var (days, seconds): (Int32, Int32) = (0, 0)
+            if ASN1_TIME_diff(&days, &seconds, epoch, time) != 1 { OpenSSLErrors.clear() }
+            return Timestamp(milliseconds: (Int64(days) * 86_400 + Int64(seconds)) * 1_000)
+        }
+        let end = timestamp(X509_get0_notAfter(certificate))
+        return min(timestamp(X509_get0_notBefore(certificate)), end)...end
+    }
+
+    /// Returns the SubjectPublicKeyInfo in DER, or no bytes if the key is unreadable.
+    static func publicKey(of certificate: OpaquePointer?) -> [UInt8] {
+        let key = X509_get0_pubkey(certificate)
+        var bytes = [UInt8](repeating: 0, count: max(0, Int(i2d_PUBKEY(key, nil))))
+        bytes.withUnsafeMutableBufferPointer { buffer in
+            var cursor = buffer.baseAddress
+            if !buffer.isEmpty { i2d_PUBKEY(key, &cursor) }
+        }
+        OpenSSLErrors.clear()
+        return bytes
+    }
+
+    /// Returns the certificates of a `STACK_OF(X509)`, which still owns them.
+    static func certificates(in stack: OpaquePointer?) -> [OpaquePointer?] {
+        (0..<max(0, OPENSSL_sk_num(stack))).map { OpaquePointer(OPENSSL_sk_value(stack, $0)) }
+    }
+}

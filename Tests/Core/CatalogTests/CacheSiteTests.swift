@@ -1,0 +1,19 @@
+import Catalog
+import Placement
+import Primitives
+import Signing
+import Testing
+import Wire
+
+struct CacheSiteTests {
+    @Test func `a cache node's record keeps its site`() throws {
+        let site = CacheSite(
+            url: "https://cache.example.net",
+            networks: ["10.1.0.0/16", "2001:db8::/32"].compactMap { IPNetwork($0) },
+            maxStaleness: .seconds(CacheSite.stalenessSeconds.upperBound), allowsForwarding: true)
+        let record = NodeRecord(
+            descriptor: NodeDescriptor(id: NodeID(6), zone: "branch"), address: "10.1.0.1:9206",
+            roles: .cache, cacheSite: site)
+        #expect(try NodeRecord(decoding: record.encoded) == record)
+    }
+}

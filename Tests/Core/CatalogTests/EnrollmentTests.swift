@@ -1,0 +1,85 @@
+import Catalog
+import CatalogNames
+import Placement
+import Primitives
+import Testing
+
+@Suite struct EnrollmentTests {
+    private static func hash(_ byte: UInt8) -> TokenHash {
+        unwrap(TokenHash(sha256: [UInt8](repeating: byte, count: 32)))
+    }
+
+    private static func offer(_ secret: UInt8, expires: Int64 = 1 << 50) -> JoinOffer {
+        JoinOffer(
+            secret: Self.hash(secret), expires: Timestamp(milliseconds: expires), roles: .store,
+            zone: "z")
+    }
+
+    static let operations = [
+        AnyCommand(CreateJoinToken(Self.offer(1))),
+        AnyCommand(
+            EnrollNode(node: NodeID(9), key: Self.hash(2), secret: Self.hash(1), address: "n:1")),
+    ]
+
+    static func answer(_ record: NodeRecord) -> CatalogAnswer {
+        let answer = EnrollmentQuery.Answer(record: record, enrollment: .invited(Self.offer(1)))
+        return .found(AnyAnswer(answer, to: EnrollmentQuery.self))
+    }
+
+    private let group = CatalogGroup(.system)
+    private let founders: [NodeRecord]
+
+    init() throws {
+        let bootstrap = try SystemTests.bootstrap()
+        try self.group.apply(operation: .bootstrap(bootstrap))
+        self.founders = bootstrap.nodes
+    }
+
+    private func invite(_ offer: JoinOffer) throws -> NodeID {
+        let result = try self.group.apply(operation: AnyCommand(CreateJoinToken(offer)))
+        switch try unwrap(result).outcome(of: CreateJoinToken.self) {
+        case .joinTokenCreated(let node): return node
+        }
+    }
+
+    private func enrolls(_ node: NodeID, key: UInt8, secret: UInt8?) throws -> Bool {
+        let command = EnrollNode(
+            node: node, key: Self.hash(key), secret: secret.map(Self.hash), address: "new:9201")
+        return try self.group.apply(operation: AnyCommand(command))
+            == .init(EnrollNode.Outcome.nodeEnrolled)
+    }
+
+    @Test func `a token admits one key, with the token's roles`() throws {
+        let node = try self.invite(Self.offer(1))
+        #expect(try self.invite(Self.offer(1)) == node, "a repeated command reserves no other ID")
+        #expect(try self.invite(Self.offer(2)) > node)
+        #expect(try self.group.view.nodes() == self.founders)
+        #expect(try !self.enrolls(node, key: 7, secret: 2))
+        #expect(try !self.enrolls(node, key: 7, secret: nil))
+        #expect(try self.enrolls(node, key: 7, secret: 1))
+        #expect(try !self.enrolls(node, key: 8, secret: 1))
+        #expect(try self.enrolls(node, key: 7, secret: 1), "a retry succeeds")
+        let record = NodeRecord(
+            descriptor: NodeDescriptor(id: node, zone: "z"), address: "new:9201", roles: .store)
+        #expect(try self.group.view.nodes() == self.founders + [record])
+    }
+
+    @Test func `an expired token admits nobody, and the next token deletes it`() throws {
+        let node = try self.invite(Self.offer(1, expires: 0))
+        #expect(try !self.enrolls(node, key: 7, secret: 1))
+        _ = try self.invite(Self.offer(2))
+        #expect(
+            try EnrollmentQuery(node).answer(from: self.group.view).found
+                == EnrollmentQuery.Answer(record: nil, enrollment: nil))
+    }
+
+    @Test func `a founder's key is recorded once, and is void after its removal`() throws {
+        let founder = self.founders[0]
+        #expect(try !self.enrolls(NodeID(99), key: 7, secret: nil))
+        #expect(try self.enrolls(founder.id, key: 7, secret: nil))
+        #expect(try !self.enrolls(founder.id, key: 8, secret: nil))
+        #expect(try self.group.view.nodes() == self.founders)
+        try self.group.apply(operation: .registerNode(founder.with(.removed)))
+        #expect(try !self.enrolls(founder.id, key: 7, secret: nil))
+    }
+}

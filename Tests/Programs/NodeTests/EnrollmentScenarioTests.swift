@@ -1,0 +1,124 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import Gateway
+import IORuntime
+import Node
+import Primitives
+import SimulatedRuntime
+import Testing
+
+struct EnrollmentScenarioTests {
+    private static func failure(_ work: () throws -> Void) -> String {
+        do { try work() } catch { return "\(error)" }
+        return ""
+    }
+
+    @Test func `a token works once, for its own cluster, and fixes what the node gets`() throws {
+        let cluster = try TLSCluster(nodeCount: 1)
+        let (token, late) = try cluster.operate { _, authority in
+            let token = try await authority.invite(roles: .store, lifetime: .seconds(900))
+            let late = try await authority.invite(roles: .all, lifetime: .seconds(1))
+            return (token, late)
+        }
+        #expect(JoinToken(text: token.text) == token)
+        #expect(JoinToken(text: String(token.text.dropLast(4))) == nil)
+        var (guessed, foreign) = (token, token)
+        guessed.secret[0] ^= 1
+        foreign.rootFingerprint[0] ^= 1
+        #expect(Self.failure { try cluster.join(2, with: guessed) }.contains("wrong, expired"))
+        #expect(
+            Self.failure { try cluster.join(2, with: foreign) }.contains("certificate rejected"))
+        #expect(Self.failure { try cluster.join(3, with: late) }.contains("wrong, expired"))
+        #expect(try cluster.operate { admin, _ in try await admin.memberships().count } == 1)
+
+        try cluster.join(2, with: token)
+        #expect(Self.failure { try cluster.join(3, with: token) }.contains("or used"))
+        try cluster.join(2, with: token)
+        let store = try cluster.identity(2)
+        #expect(store.configuration.roles == .store && store.intermediate == nil)
+        let files = try cluster.machine(2).environment.files.list("/identity")
+        #expect(!files.contains(NodeIdentity.File.masterKeys))
+        #expect(try !cluster.serverChain(2).isValid(for: "files.example"))
+        try cluster.start([2])
+    }
+
+    @Test func `certificates renew while nodes run, and after a year without power`() throws {
+        let cluster = try TLSCluster(nodeCount: 1)
+        let invitations: [(NodeRoles, PublicURL?)] = [
+            (.edge, nil), (.store, nil), (.cache, PublicURL("https://cache.example")),
+        ]
+        for (index, (roles, url)) in invitations.enumerated() {
+            let token = try cluster.operate { _, authority in
+                try await authority.invite(roles: roles, url: url, lifetime: .seconds(900))
+            }
+            try cluster.join(index + 2, with: token)
+            try cluster.start([index + 2])
+        }
+        func areRenewed(_ numbers: [Int]) throws -> Bool {
+            try numbers.flatMap { try [cluster.chain($0), cluster.serverChain($0)] }
+                .allSatisfy { $0.validity.contains(cluster.now + .seconds(89 * 86_400)) }
+        }
+        cluster.skip(days: 31)
+        #expect(try cluster.wait(.seconds(40)) { try areRenewed([1, 2, 3, 4]) })
+        #expect(try cluster.serverChain(2).isValid(for: "10.0.0.2"))
+        let cache = try cluster.serverChain(4)
+        #expect(cache.isValid(for: "cache.example") && !cache.isValid(for: "localhost"))
+
+        cluster.stop([3])
+        try cluster.operate { admin, _ in try await admin.remove(NodeID(3), isLost: true) }
+        cluster.stop([1, 2, 4])
+        cluster.skip(days: 365)
+        try cluster.start([4, 2, 1])
+        try cluster.start([3], expected: false)
+        #expect(try areRenewed([1, 2, 4]))
+        #expect(try !cluster.chain(3).validity.contains(cluster.now))
+    }
+
+    @Test func `a new intermediate and master key reach a node that was down`() throws {
+        let cluster = try TLSCluster(nodeCount: 3)
+        cluster.pass(.seconds(20))
+        let stolen = try #require(try cluster.identity(3).intermediate)
+        cluster.stop([3])
+        #expect(try cluster.operate { try await $1.rotateIntermediate() }.count == 1)
+        let disk = cluster.machine(1).environment.files
+        var keys = try MasterKeyFiles(identityDirectories: ["/identity"], disk)
+        _ = try keys.rotate(randomness: { .init(repeating: 5, count: $0) }, disk)
+        cluster.pass(.seconds(65))
+
+        // Whoever has the old intermediate can certify another key as node 3, but not use it.
+        let own = try cluster.identity(3)
+        try NodeIdentity(
+            configuration: own.configuration, authority: own.authority,
+            node: stolen.issue(node: NodeID(3), roles: .all, now: cluster.now), server: own.server,
+            intermediate: stolen, masterKeys: own.masterKeys, bootstrap: own.bootstrap
+        ).write(into: "/identity", cluster.machine(3).environment.files)
+        try cluster.start([3], expected: false)
+        #expect(try cluster.identity(3).intermediate?.pem == stolen.pem)
+        #expect(try cluster.identity(3).masterKeys?.ids.count == 1)
+
+        cluster.stop([3])
+        try own.write(into: "/identity", cluster.machine(3).environment.files)
+        try cluster.start([3])
+        let (first, third) = (try cluster.identity(1), try cluster.identity(3))
+        #expect(third.intermediate?.pem == first.intermediate?.pem)
+        #expect(third.intermediate?.pem != stolen.pem)
+        #expect(third.masterKeys?.ids == keys.keys.map(\.id))
+    }
+
+    @Test func `the HTTPS certificate follows the host, unless it is the operator's`() throws {
+        let cluster = try TLSCluster(nodeCount: 1)
+        cluster.stop([1])
+        try cluster.start([1], host: "files.example")
+        #expect(try cluster.serverChain(1).isValid(for: "files.example"))
+
+        cluster.stop([1])
+        let other = try newCluster(["a"]).identities[0].server
+        let files = cluster.machine(1).environment.files
+        try files.replace("/identity/server.pem", with: Array(other.certificatePEM.utf8))
+        try files.replace("/identity/server.key", with: Array(other.keyPEM.utf8))
+        cluster.skip(days: 80)
+        try cluster.start([1])
+        #expect(try cluster.identity(1).server == other)
+    }
+}
