@@ -197,12 +197,12 @@ extension Planner {
         if entry.mayBeDownloaded || entry.sent.contains(where: { $0.content != nil }) {
             return .run(.checkHistory)
         }
-        return self.resolveConflict(entry, remote, synced)
+        return self.resolveConflict(entry, remote)
     }
 
     /// An edit counts from its modification time, but not from after it reached the server. So
     /// neither old work on a returning laptop nor a fast clock wins.
-    private func resolveConflict(_ entry: Entry, _ remote: Node, _ synced: Node) -> Decision {
+    private func resolveConflict(_ entry: Entry, _ remote: Node) -> Decision {
         guard let ours = entry.localStamp, let theirs = entry.remoteStamp else { return .nothing }
         let theirTime = min(theirs.modified, theirs.updated.nanoseconds)
         guard min(ours.modified, self.context.now.nanoseconds) > theirTime else {
@@ -223,9 +223,9 @@ extension Planner {
         guard self.trees.entry(at: copy, on: .remote) != nil else {
             return .run(.copyRemote(to: copy))
         }
-        var replaceable = synced
-        replaceable.content = remote.content
-        return .record(.synced(entry.id, replaceable))
+        // Nothing is recorded, since the copy stands for this version only. If the upload fails, a
+        // later version can have the same content.
+        return .run(.upload)
     }
 }
 

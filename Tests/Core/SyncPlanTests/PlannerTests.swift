@@ -139,6 +139,25 @@ struct PlannerTests {
         #expect(world.server.items.values.count { $0.value == 3 } == 2)
     }
 
+    @Test func `a conflict copy doesn't excuse replacing a later version with its content`() throws
+    {
+        let world = try self.world()
+        let bob = world.devices[1]
+        func copies() -> Int { world.server.items.values.count { $0.value == 3 } }
+        world.edit(nil, "write f 3")
+        world.edit(bob, "write f 4")
+        for _ in 0..<5 where copies() < 2 { try world.turn(bob) }
+        // The upload that would replace `f` is planned, but never arrives.
+        try bob.follow(world.server, isComplete: false)
+        let context = Planner.Context(
+            isWritable: true, now: Timestamp(milliseconds: 1 << 30), user: bob.name, busy: [],
+            isHeld: { _ in false })
+        #expect(Planner(bob.trees, context).plan().steps.map(\.operation) == [.upload])
+        world.edit(nil, "write f 5; write f 3")
+        try world.settle()
+        #expect(copies() == 2)
+    }
+
     @Test func `a new file is an edit even if it equals an old version`() throws {
         let world = try self.world()
         world.edit(nil, "write g 3")
