@@ -1,0 +1,73 @@
+import Backup
+import IORuntime
+import Primitives
+import Synchronization
+
+/// A repository's files in memory, whose changes a test can stall or fail.
+final class MemoryStorage: RepositoryStorage {
+    struct State {
+        var files: [String: [UInt8]] = [:]
+        /// How many more writes and removals succeed.
+        var changesLeft = Int.max
+        /// The next write or removal of a path that contains this waits for `isStalled` to clear.
+        var stallAt: String?
+        var isStalled = false
+        var readBytes = 0
+    }
+
+    let location = "memory"
+    let state = Mutex(State())
+    private let loop: any EventLoop
+
+    init(on loop: any EventLoop) { self.loop = loop }
+
+    var files: [String: [UInt8]] {
+        get { self.state.withLock { $0.files } }
+        set { self.state.withLock { $0.files = newValue } }
+    }
+    var sizeBytes: Int { self.files.values.reduce(0) { $0 + $1.count } }
+    var isStalled: Bool { self.state.withLock { $0.isStalled } }
+
+    func stall(at part: String) { self.state.withLock { $0.stallAt = part } }
+    func resume() { self.state.withLock { $0.isStalled = false } }
+    func fail(after changes: Int) { self.state.withLock { $0.changesLeft = changes } }
+
+    func list(_ directory: String) -> [String] {
+        let prefix = directory.isEmpty ? "" : directory + "/"
+        let names = self.files.keys.filter { $0.hasBytePrefix(prefix) }.map {
+            String(String($0.dropFirst(prefix.count)).splitBytes(separator: "/")[0])
+        }
+        return Set(names).sorted()
+    }
+
+    func read(_ path: String, _ range: Range<Int>) throws(BackupError) -> [UInt8] {
+        guard let file = self.files[path] else { throw .notFound(path: path) }
+        let bytes = Array(file[range.clamped(to: file.indices)])
+        self.state.withLock { $0.readBytes += bytes.count }
+        return bytes
+    }
+
+    func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError) {
+        try await self.change(path, to: bytes)
+    }
+
+    func remove(_ path: String) async throws(BackupError) { try await self.change(path, to: nil) }
+
+    private func change(_ path: String, to bytes: [UInt8]?) async throws(BackupError) {
+        let stalls = self.state.withLock { state in
+            guard let part = state.stallAt, path.contains(part) else { return false }
+            (state.stallAt, state.isStalled) = (nil, true)
+            return true
+        }
+        while stalls, self.isStalled {
+            do { try await self.loop.sleep(for: .milliseconds(100)) } catch { throw .cancelled }
+        }
+        let succeeds = self.state.withLock { state in
+            guard state.changesLeft > 0 else { return false }
+            state.changesLeft -= 1
+            state.files[path] = bytes
+            return true
+        }
+        guard succeeds else { throw .storage("the disk failed") }
+    }
+}

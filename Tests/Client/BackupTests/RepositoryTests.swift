@@ -1,0 +1,117 @@
+import Backup
+import Catalog
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Testing
+
+@Suite struct RepositoryTests {
+    /// Creates two backups, of which the second needs a third of the first one's chunks.
+    private static func createHistory(_ world: BackupWorld) async throws {
+        try await world.put("kept", 100 << 10)
+        try await world.put("deleted", 200 << 10)
+        try await world.create()
+        try await world.delete("deleted")
+        try await world.create()
+    }
+
+    @Test func `a backup that stops at any write leaves the history intact`() throws {
+        try BackupWorld.run { world in
+            try await Self.createHistory(world)
+            try await world.put("new", 100 << 10)
+            let before = world.storage.files
+            // The key, the rows, the chunks and the backup's file.
+            for changes in 0..<4 {
+                world.storage.files = before
+                world.storage.fail(after: changes)
+                await #expect(throws: BackupError.storage("the disk failed")) {
+                    try await world.create()
+                }
+                try await world.expectChunks([2, 1])
+
+                world.storage.fail(after: .max)
+                let writtenBytes = try await world.create().writtenBytes
+                #expect((writtenBytes < 100 << 10) == (changes == 3))
+                try await world.expectChunks([2, 1, 2])
+            }
+        }
+    }
+
+    @Test func `a prune frees what only old backups need, and may stop at any change`() throws {
+        try BackupWorld.run { world in
+            try await Self.createHistory(world)
+            let before = world.storage.files
+            for changes in 0..<20 {
+                world.storage.files = before
+                world.storage.fail(after: changes)
+                let isDone = (try? await world.prune(keeping: 1)) != nil
+                try await world.expectChunks(changes == 0 ? [2, 1] : [1])
+
+                world.storage.fail(after: .max)
+                try await world.prune(keeping: 1)
+                try await world.expectChunks([1])
+                #expect(world.storage.sizeBytes < 120 << 10)
+                if isDone { return #expect(changes >= 3) }
+            }
+            Issue.record("the prune never finished")
+        }
+    }
+
+    @Test func `a prune can't run during a backup, and fails one that has stalled`() throws {
+        try BackupWorld.run { world in
+            try await Self.createHistory(world)
+            try await world.put("new", 100 << 10)
+            let machine = world.testbed[0]
+            let run = BackupRun(
+                cluster: try world.testbed.node(0).cluster, id: world.id, storage: world.storage,
+                masterKeys: world.keys, environment: machine.environment)
+            func prune() async -> Bool? {
+                await world.testbed.cluster.run(on: machine) {
+                    (try? await run.prune(keeping: 1)) != nil
+                }
+            }
+            await #expect(throws: BackupError.leaseLost) {
+                try await world.stalling(at: "/packs/", { try await world.create() }) {
+                    #expect(await prune() == false)
+                    world.testbed.cluster.clientMachine.pause()
+                    try await world.sleep(61)
+                    #expect(await prune() == true)
+                    world.testbed.cluster.clientMachine.resume()
+                }
+            }
+            try await world.expectChunks([1])
+        }
+    }
+
+    @Test func `a flipped bit in any file is found, and a backup replaces a removed pack`() throws {
+        try BackupWorld.run { world in
+            try await world.put("large", 100 << 10)
+            try await world.create()
+            let intact = world.storage.files
+            #expect(intact.count == 4)
+            for (path, file) in intact.sorted(by: { $0.key < $1.key }) {
+                for offset in [0, file.count / 2, file.count - 1] {
+                    world.storage.files = intact
+                    world.storage.files[path]?[offset] ^= 1
+                    let results = try? await world.verify()
+                    #expect(results?.first?.problemCount != 0, "\(path) at \(offset)")
+                }
+                guard path.contains("/packs/") else { continue }
+                world.storage.files[path] = nil
+                try await world.create()
+                let newest = try #require(try await world.verify().last)
+                #expect(newest.problems == [] && newest.chunkCount == 1)
+            }
+        }
+    }
+
+    @Test(arguments: [
+        ("s3://", "invalid location"), ("gs://bucket/x", "invalid location"),
+        ("s3://bucket", "needs AWS_ACCESS_KEY_ID"),
+    ])
+    func `a location that can't work is refused`(text: String, message: String) {
+        let error = #expect(throws: BackupError.self) { try RepositoryLocation(text, variables: [:]) }
+        #expect(error?.description.contains(message) == true)
+    }
+}
