@@ -389,6 +389,12 @@ let all: [Target] = [
         SimulatedRuntime Simulation Telemetry WebDAV
         """),
     tests(
+        "Tests/Client/BackupTests",
+        """
+        Backup Catalog ChunkProtocol ChunkStore ClusterClient Cryptography IORuntime MetaNode Node
+        OrderedStorage Primitives SimulatedAPI SimulatedRuntime Simulation Telemetry Wire
+        """),
+    tests(
         "Tests/Client/FileClientTests",
         """
         Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime Primitives Signing

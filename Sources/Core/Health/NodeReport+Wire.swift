@@ -132,6 +132,7 @@ extension NodeReport.MasterKeys: WireMessage {
         writer.writeOptional(self.active) { $0.writeString($1) }
         writer.writeArray(self.former) { $0.writeString($1) }
         writer.writeArray(self.retired) { $0.writeString($1) }
+        writer.writeArray(self.openingBackup) { $0.writeString($1) }
         writer.write(self.secretsWaiting)
     }
 
@@ -142,6 +143,7 @@ extension NodeReport.MasterKeys: WireMessage {
         }
         self.former = try reader.readTexts()
         self.retired = try reader.readTexts()
+        self.openingBackup = try reader.readTexts()
         self.secretsWaiting = try reader.read()
     }
 }

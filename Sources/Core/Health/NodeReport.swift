@@ -124,6 +124,8 @@ package struct NodeReport: Codable, Equatable, Sendable {
         package var former: [String] = []
         /// The keys that are no longer needed.
         package var retired: [String] = []
+        /// The keys that open the last backup.
+        package var openingBackup: [String] = []
         /// The secrets in the node's replicas that are still wrapped by older keys.
         package var secretsWaiting: UInt64 = 0
 

@@ -113,6 +113,8 @@ final class MemberStatus: AdminSource {
                 ? 0 : disk.recoveryBytes - min(disk.recoveryBytes, disk.freeBytes))
         if includingKeys {
             report.masterKeys = NodeReport.MasterKeys(await meta.masterKeys.report())
+            report.masterKeys?.openingBackup =
+                self.cluster.backupStatus?.masterKeys.map(\.description) ?? []
         }
         return report
     }

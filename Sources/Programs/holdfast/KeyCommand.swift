@@ -36,7 +36,8 @@ struct KeyCommand {
             """,
         verbs: KeyCommand.verbs + MasterKeyCommand.verbs,
         parser: OptionParser(
-            flags: KeyCommand.flags, values: KeyCommand.values + MasterKeyCommand.values,
+            flags: KeyCommand.flags + MasterKeyCommand.flags,
+            values: KeyCommand.values + MasterKeyCommand.values,
             lists: KeyCommand.lists, operands: 1...100, operandName: "list|create|revoke|…"),
         run: { options, environment async throws(CommandError) in
             if MasterKeyCommand.verbs.contains(options.operands[0]) {
@@ -46,7 +47,8 @@ struct KeyCommand {
                 }
                 try await MasterKeyCommand(options).run(in: environment)
             } else {
-                for name in MasterKeyCommand.values where options.isGiven(name) {
+                for name in MasterKeyCommand.flags + MasterKeyCommand.values
+                where options.isGiven(name) {
                     throw .option(name, requires: "drop-master")
                 }
                 try await KeyCommand(options).run(in: environment)

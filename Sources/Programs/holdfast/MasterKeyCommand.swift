@@ -23,14 +23,16 @@ struct MasterKeyCommand {
                          synchronize them. One meta node is enough: the others fetch the
                          key from it. The key becomes active once all of them have it.
                          holdfast status shows the progress
-          drop-master    remove an old key, once the cluster has retired it. Older
-                         backups still need the key, so keep a copy with them
+          drop-master    remove an old key, once the cluster has retired it, and a
+                         backup has run since the rotation
 
           --key ID       the key to drop, 32 hexadecimal digits
+          --force        drop it although the backups need it; keep a copy for them
           --admin LIST   comma-separated admin addresses (or HOLDFAST_ADMIN)
 
         """
     static let verbs = ["list-master", "rotate-master", "drop-master"]
+    static let flags = ["force"]
     static let values = ["key", "admin", "config"]
     private enum Verb: String {
         case list = "list-master"
@@ -118,8 +120,8 @@ struct MasterKeyCommand {
         } catch { throw .failed("\(error)") }
     }
 
-    /// Throws unless a node reports the key as retired. One report is enough, even from a lagging
-    /// node, because retirement is permanent.
+    /// Throws unless a node reports the key as retired, and the backups open without it. One report
+    /// is enough, even from a lagging node, because retirement is permanent.
     private func checkIsRetired(
         _ key: MasterKeyID, _ environment: RealEnvironment
     ) async throws(CommandError) {
@@ -130,7 +132,15 @@ struct MasterKeyCommand {
         guard !reports.isEmpty else {
             throw .failed("cannot check whether \(key) is still needed: no meta node responded")
         }
-        guard !reports.contains(where: { $0.retired.contains(key.description) }) else { return }
+        if let report = reports.first(where: { $0.retired.contains(key.description) }) {
+            let opening = report.openingBackup
+            guard !opening.isEmpty, opening.allSatisfy(report.retired.contains),
+                opening.contains(key.description), !self.options.flag("force")
+            else { return }
+            throw .failed(
+                "the backups still need \(key); run holdfast backup create first, or keep a copy "
+                    + "of master.keys for them and pass --force")
+        }
         let waiting = reports.map(\.secretsWaiting).max() ?? 0
         if reports.contains(where: { $0.active == key.description }) {
             throw .failed("\(key) is the active master key; run rotate-master first")

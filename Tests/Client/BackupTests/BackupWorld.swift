@@ -100,7 +100,8 @@ struct BackupWorld: Sendable {
     }
 
     func repository() async throws -> Repository {
-        try await Repository.open(self.storage, masterKeys: self.keys, environment: self.environment)
+        try await Repository.open(
+            self.storage, masterKeys: self.keys, environment: self.environment)
     }
 
     /// Verifies every backup, oldest first.
@@ -109,7 +110,8 @@ struct BackupWorld: Sendable {
             let repository = try await self.repository()
             var results: [BackupVerification] = []
             for name in try await repository.backupNames() {
-                results.append(try await BackupVerification(of: try await repository.reader(of: name)))
+                results.append(
+                    try await BackupVerification(of: try await repository.reader(of: name)))
             }
             return results
         }

@@ -1,5 +1,6 @@
 import Backup
 import Catalog
+import ChunkProtocol
 import ChunkStore
 import ClusterClient
 import Cryptography
@@ -13,6 +14,7 @@ import SimulatedRuntime
 import Simulation
 import Telemetry
 import Testing
+import Wire
 
 @Suite struct CreateTests {
     @Test func `a backup has the rows and chunks, hides their names, and is recorded`() throws {
@@ -28,7 +30,8 @@ import Testing
             }
             let status = BackupStatus(time: backup.time, interval: nil, masterKeys: world.keys.ids)
             let cluster = try world.testbed.node(0).cluster
-            try await world.testbed.wait("nodes learn of it") { _ in cluster.backupStatus == status }
+            try await world.testbed.wait("nodes learn of it") { _ in cluster.backupStatus == status
+            }
         }
     }
 
@@ -84,7 +87,8 @@ import Testing
         }
     }
 
-    @Test func `files that are deleted during a long backup are in it, and freed afterwards`() throws
+    @Test func `files that are deleted during a long backup are in it, and freed afterwards`()
+        throws
     {
         try BackupWorld.run(nodes: 3) { world in
             try await world.put("large", 600 << 10)
@@ -154,7 +158,8 @@ import Testing
         }
     }
 
-    @Test func `after a rotation and a backup, the new master key alone opens the history`() throws {
+    @Test func `after a rotation and a backup, the new master key alone opens the history`() throws
+    {
         try BackupWorld.run { old in
             try await old.put("large", 100 << 10)
             try await old.create()
@@ -196,7 +201,9 @@ import Testing
             (settings.location, settings.interval, settings.keep) = (location, .seconds(8), 2)
             let schedule = settings
             let tasks = try (0..<3).map { index in
-                let (node, environment) = (try world.testbed.node(index), world.testbed[index].environment)
+                let (node, environment) = (
+                    try world.testbed.node(index), world.testbed[index].environment
+                )
                 let logger = Logger(
                     component: "backup", minimum: .error, clock: { environment.wallClock },
                     sink: { Issue.record("\($0)") })

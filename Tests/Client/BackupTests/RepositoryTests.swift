@@ -1,5 +1,6 @@
 import Backup
 import Catalog
+import Node
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
@@ -111,7 +112,9 @@ import Testing
         ("s3://bucket", "needs AWS_ACCESS_KEY_ID"),
     ])
     func `a location that can't work is refused`(text: String, message: String) {
-        let error = #expect(throws: BackupError.self) { try RepositoryLocation(text, variables: [:]) }
+        let error = #expect(throws: BackupError.self) {
+            try RepositoryLocation(text, variables: [:])
+        }
         #expect(error?.description.contains(message) == true)
     }
 }

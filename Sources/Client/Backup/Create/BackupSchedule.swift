@@ -43,7 +43,7 @@ package struct BackupSchedule: Sendable {
                 run.report = { logger.debug("backup in progress", ["progress": $0]) }
                 try await self.performIfDue(run, logger)
             } catch {
-                guard error != .busy, error != .cancelled else { continue }
+                guard error != .busy, !Task.isCancelled else { continue }
                 logger.error("scheduled backup failed", ["reason": "\(error)"])
                 pause = min(self.interval, Self.failurePause)
             }
