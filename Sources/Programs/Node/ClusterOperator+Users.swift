@@ -1,9 +1,17 @@
+import Catalog
 import ClusterClient
 import DriveAccess
 import IORuntime
 import Primitives
 
 extension ClusterOperator {
+    /// Returns the URL of the first edge, with HTTPS unless it is on loopback.
+    package func edgeURL() async throws(OperatorError) -> String? {
+        try await self.nodes().lazy.filter(\.isPeer).compactMap {
+            $0.edgeURL(prefersHTTPS: SocketAddress($0.address)?.isLoopback != true)
+        }.first
+    }
+
     /// Runs `work` with access to the accounts and a deadline.
     ///
     /// - Throws: `OperatorError.refused` with the message of any `AccountError` other than an

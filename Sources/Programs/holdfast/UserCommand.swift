@@ -168,7 +168,7 @@ struct UserCommand {
         let chosen = password
         var edge = ""
         if case .invite = self.verb {
-            edge = try await cluster.edges(clusterDirectory: self.directory).first ?? ""
+            edge = try await cluster.edgeURL() ?? ""
         }
         let address = edge
         try await cluster.withAccounts { (accounts, deadline) async throws(AccountError) in
