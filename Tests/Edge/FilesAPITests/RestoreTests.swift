@@ -67,21 +67,22 @@ import Testing
         let fixture = try await RestoreFixture(ada: ada, ben: ben)
         let responses = try await fixture.read(ada: ada, ben: ben)
         let auditLog = try await ben.auditLog("ben")
-        let written = Mutex(0)
+        final class Counter: Sendable { let value = Mutex(0) }
+        let written = Counter()
         let acknowledged = try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
                 for number in 0..<40 {
                     let line = "PUT content/writer/\(number)"
                     try await writer.expect(201, line, body: Self.body(number))
-                    written.withLock { $0 += 1 }
+                    written.value.withLock { $0 += 1 }
                 }
             }
             let slot = try #require(UserName("ben")).slot
             let owner = try #require(try testbed.node(0).cluster.group(owning: slot))
             let other = GroupID(owner.rawValue % 4 + 1)
             _ = await testbed.cluster.moveSlots(SlotRange(first: slot, last: slot), to: other)
-            try await testbed.wait("the writer is busy") { _ in written.withLock { $0 >= 5 } }
-            let acknowledged = written.withLock { $0 }
+            try await testbed.wait("the writer is busy") { _ in written.value.withLock { $0 >= 5 } }
+            let acknowledged = written.value.withLock { $0 }
             try await store.backUp(testbed)
             try await group.waitForAll()
             return acknowledged
