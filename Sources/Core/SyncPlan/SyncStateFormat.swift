@@ -119,7 +119,6 @@ enum SyncStateFormat {
         }
         writer.write(position.number)
         writer.write(position.localIdentity)
-        writer.write(position.writer)
         writer.write(position.digestChecked.milliseconds)
         writer.write(position.wasRevoked)
         writer.writeOptional(position.formerRules) { $0.writeBytes($1.patterns) }
@@ -129,6 +128,7 @@ enum SyncStateFormat {
         }
         writer.writeBytes(header.rules.patterns)
         writer.writeArray(header.rules.excludedPaths) { $0.writeString($1) }
+        if position.writer != 0 { writer.write(position.writer) }
         return writer.bytes
     }
 
@@ -143,7 +143,6 @@ enum SyncStateFormat {
         header.position.cursor = try reader.readString()
         header.position.number = try reader.read()
         header.position.localIdentity = try reader.read()
-        header.position.writer = try reader.read()
         header.position.digestChecked = Timestamp(milliseconds: try reader.read())
         header.position.wasRevoked = try reader.readBool()
         header.position.formerRules = try reader.readOptional { (reader) throws(FormatError) in
@@ -158,6 +157,7 @@ enum SyncStateFormat {
             excludedPaths: try reader.readArray(field: "paths", limit: bytes.count) {
                 (reader) throws(FormatError) in try reader.readString()
             })
+        if reader.remaining > 0 { header.position.writer = try reader.read() }
         return header
     }
 

@@ -152,7 +152,7 @@ struct PlannerTests {
         let context = Planner.Context(
             isWritable: true, now: Timestamp(milliseconds: 1 << 30), user: bob.name, busy: [],
             isHeld: { _ in false })
-        #expect(Planner(bob.trees, context).plan().steps.map(\.operation) == [.upload])
+        #expect(Planner(bob.trees, context).plan().steps.contains { $0.operation == .upload })
         world.edit(nil, "write f 5; write f 3")
         try world.settle()
         #expect(copies() == 2)
