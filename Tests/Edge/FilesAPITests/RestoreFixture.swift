@@ -22,7 +22,8 @@ struct RestoreFixture: Sendable {
     private var protectedLink = ""
     private var multipartUpload = ""
 
-    static let uploaded = bytes(9_000, 7)
+    /// The content of `upload`, which lacks its first chunk.
+    static let uploaded = [UInt8].large([UInt8].blockBytes + 9_000)
 
     init(ada: APIClient, ben: APIClient) async throws {
         try await self.addAccounts(ada: ada, ben: ben)
@@ -81,11 +82,10 @@ struct RestoreFixture: Sendable {
         self.links = [try await ben.link(notes).string("path")]
         self.protectedLink = try await ben.link(docs, ["password": "sesame"]).string("path")
         self.signedURL = try await ben.get("/files/download/\(notes)").string("download_url")
-        self.upload = try await ben.expect(
-            201, "POST uploads", ["path": "ben/late", "size": 9_000]
-        )
-        .string("id")
-        try await ben.expect(200, "PUT uploads/\(self.upload)/chunks/0", body: Self.uploaded)
+        let plan: JSONValue = ["path": "ben/late", "size": .integer(Int64(Self.uploaded.count))]
+        self.upload = try await ben.expect(201, "POST uploads", plan).string("id")
+        try await ben.expect(
+            200, "PUT uploads/\(self.upload)/chunks/2", body: Self.uploaded.chunks()[1])
     }
 
     private mutating func addObjects(of ben: APIClient) async throws {

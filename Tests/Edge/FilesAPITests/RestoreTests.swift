@@ -104,8 +104,10 @@ import Testing
         try await ben.anonymous.call(
             "POST", "/v1/invitations",
             ["username": "eve", "token": "\(fixture.invitation)", "password": "battery staple"])
-        try await ben.call("POST", "/v1/uploads/\(fixture.upload)/complete")
-        expectEqual(try await ben.get("content/ben/late").body, RestoreFixture.uploaded)
+        try await ben.expect(
+            200, "PUT uploads/\(fixture.upload)/chunks/1", body: RestoreFixture.uploaded.chunks()[0]
+        )
+        expectTrue(try await ben.get("content/ben/late").body == RestoreFixture.uploaded)
     }
 
     private static func expectNewLife(after past: Past, _ ben: APIClient) async throws {
