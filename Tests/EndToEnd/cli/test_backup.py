@@ -40,6 +40,7 @@ def test_the_guides_commands_keep_a_history_that_verifies_without_the_cluster(tm
     assert result.returncode == 1 and f"packs/{pack.name} is corrupt" in result.stdout, result
 
 
+@pytest.mark.long
 def test_a_node_backs_up_on_its_schedule(tmp_path):
     place = tmp_path / "backup"
     options = ("--backup-to", place, "--backup-interval", "1s", "--backup-keep", "1")

@@ -16,6 +16,8 @@ struct PackWriter {
     let repository: Repository
     private var blobs: [Blob] = []
     private var blobBytes = 0
+    /// The metadata added so far. Empty families, for example, all have the same list of pages.
+    private var added: Set<BlobID> = []
     /// The total size of the packs written so far.
     private(set) var writtenBytes: UInt64 = 0
 
@@ -34,6 +36,7 @@ struct PackWriter {
     }
 
     mutating func add(_ blob: Blob) async throws(BackupError) {
+        guard blob.id.isChunk || self.added.insert(blob.id).inserted else { return }
         self.blobs.append(blob)
         self.blobBytes += blob.sealed.count
         if self.blobBytes >= Self.packBytes { try await self.flush() }
