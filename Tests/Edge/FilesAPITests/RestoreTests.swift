@@ -12,6 +12,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// Each test backs up one simulated cluster, and restores it into another.
@@ -29,8 +30,8 @@ import Testing
         let lost: JSONValue
     }
 
-    @Test func `a backup under load restores every feature into a cluster of another size`() throws
-    {
+    @Test(.long)
+    func `a backup under load restores every feature into a cluster of another size`() throws {
         let store = BackupStore()
         let past = try Self.cluster(nodes: 3, seed: 1, hasAllSlots: true) { testbed in
             try await Self.useAndBackUp(testbed, to: store)
@@ -147,6 +148,18 @@ import Testing
             for number in 0..<80 {
                 expectEqual(try await user.get("content/ben/\(number)").body, Self.body(number))
             }
+        }
+    }
+
+    @Test func `another backup replaces the rows of an interrupted restore`() throws {
+        let (first, second) = (try Self.backUpFiles(count: 80), try Self.backUpFiles(count: 2))
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            let outcome = try await first.restore(into: testbed, failsAfterFirstBatch: true)
+            expectEqual(outcome, .failure(.storage("unplugged")))
+            expectEqual(try await second.restore(into: testbed).get()?.chunks, 2)
+            let ben = try await APIClient(testbed, "ben", token: "").signIn()
+            expectEqual(try await ben.names(in: "ben:1"), ["0", "1"])
+            expectEqual(try await ben.get("content/ben/1").body, Self.body(1))
         }
     }
 
