@@ -1,5 +1,6 @@
 """Signing in and out, invitations, profiles, two-factor authentication and administration."""
 
+import json
 import re
 import urllib.request
 
@@ -121,12 +122,22 @@ def test_the_cluster_view_says_how_many_nodes_can_fail(own_cluster, sign_in):
     expect(admin.text("All data is fully replicated")).to_be_visible()
     expect(admin.text("Healthy", exact=True)).to_have_count(5)
     admin.expect_accessible()
+    admin.allow.append("status of 503")
+    admin.page.route("**/v1/cluster", lambda route: route.fulfill(status=503))
+    banner = admin.page.get_by_role("region", name="Cluster health")
+    expect(banner).to_contain_text("The cluster isn’t responding", timeout=15_000)
+    expect(admin.text("Healthy", exact=True)).to_have_count(0)
 
 
-def test_an_outage_shows_in_the_banner_the_status_the_log_and_the_metrics(own_cluster, sign_in):
+@pytest.mark.long
+def test_an_outage_shows_in_the_cluster_view_the_banner_the_log_and_the_metrics(own_cluster, sign_in):
+    # The page may contact only the edges that are known when it loads.
+    edges = own_cluster.url() + "/ui/edges.json"
+    wait_for("all edges are known", lambda: len(json.load(urllib.request.urlopen(edges, timeout=10))) >= 4)
     admin = sign_in(own_cluster.add_user("--administrator"))
     admin.allow += ["status of 503", "ERR_CONNECTION_REFUSED", "WebSocket"]
     banner = admin.page.get_by_role("region", name="Cluster health")
+    expect(banner).to_be_empty()
     own_cluster.kill(5)
     expect(banner).to_contain_text("A node is down", timeout=10_000)
     banner.get_by_role("link").click()

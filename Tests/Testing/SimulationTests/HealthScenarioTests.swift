@@ -15,6 +15,13 @@ import Testing
 
 /// Tests that outages reach the status and the files API in time.
 struct HealthScenarioTests {
+    /// Five nodes, with a slot for the administrator.
+    private static var settings: SimulatedClusterSettings {
+        var settings = SimulatedClusterSettings()
+        settings.buckets += ["ada"].compactMap { BucketName($0) }
+        return settings
+    }
+
     private static func failing(_ testbed: Testbed) throws -> [HealthCheck] {
         try #require(HealthMonitor(try testbed.node(0).cluster).latest).problems.map(\.check)
     }
@@ -23,7 +30,7 @@ struct HealthScenarioTests {
     func `losing three of five nodes shows within seven seconds, and so does their return`(
         kind: CrashKind
     ) throws {
-        try Testbed().run { testbed in
+        try Testbed(Self.settings).run { testbed in
             let token = try await testbed.signIn(try #require(UserName("ada")))
             try await testbed.simulator.loop.sleep(for: .seconds(6))
             #expect(try Self.failing(testbed) == [])
@@ -46,7 +53,7 @@ struct HealthScenarioTests {
     }
 
     @Test func `a store whose free space is all reserved has none to show, and says so`() throws {
-        var settings = SimulatedClusterSettings()
+        var settings = Self.settings
         (settings.nodeCount, settings.reserveBytes) = (1, settings.diskBytes)
         try Testbed(settings).run { testbed in
             let token = try await testbed.signIn(try #require(UserName("ada")))
