@@ -21,9 +21,10 @@ for (const [name, type, icon, viewer] of [
     });
 }
 
-test("images from 1 byte to 64 MiB have thumbnails", () => {
+test("images from 1 byte to 128 MiB have thumbnails", () => {
     const has = size => hasThumbnail({kind: "file", name: "a.png", mime_type: "image/png", size});
-    assert.deepEqual([0, 1, 64 << 20, (64 << 20) + 1].map(has), [false, true, true, false]);
+    assert.deepEqual([0, 1, 128 << 20, (128 << 20) + 1].map(has), [false, true, true, false]);
+    assert.ok(hasThumbnail({kind: "file", name: "a.mov", mime_type: "video/quicktime", size: 2 ** 33}));
 });
 
 test("text is decoded as UTF-8, UTF-16 or Windows-1252, and binary content isn't", () => {

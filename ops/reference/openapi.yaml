@@ -790,7 +790,7 @@ paths:
                       id: {type: string, nullable: true}
                       path: {type: string, nullable: true}
                       version_id: {type: string, nullable: true, description: The default is the current version}
-                      thumbnail: {type: boolean, nullable: true}
+                      thumbnail: {type: string, enum: [small, medium, large, null], nullable: true}
       responses:
         "200":
           description: An entry for each file, in order. If a file can't be read, its entry has only a `problem`
@@ -848,12 +848,18 @@ paths:
         in: query
         schema: {type: string}
         description: The file's version. With it, browsers cache the thumbnail for a year
+      - name: size
+        in: query
+        schema: {type: string, enum: [small, medium, large], default: small}
+        description: At most 160, 640 or 2048 pixels on the longer side
     get:
-      summary: Get a thumbnail of a JPEG, PNG, WebP, GIF, HEIC or AVIF file
+      summary: Get a thumbnail of an image, a PDF or a video
       responses:
         "200":
-          description: At most 256 pixels per side and 12 KB, rotated upright and without metadata
-          content: {image/webp: {schema: {type: string, format: binary}}}
+          description: Upright, in sRGB and without metadata. It is WebP only if it is transparent
+          content:
+            image/jpeg: {schema: {type: string, format: binary}}
+            image/webp: {schema: {type: string, format: binary}}
         "304": {description: The cached thumbnail is current}
         default: {$ref: "#/components/responses/Problem"}
     head:

@@ -1,7 +1,19 @@
-// The seccomp sandbox in which untrusted images are decoded.
+// The sandbox in which untrusted files are decoded.
 #pragma once
 #include <stdbool.h>
 
-/// Restricts the process to computation and its open descriptors, and limits its memory and CPU
-/// time. Returns false on failure.
-bool enter_sandbox(void);
+/// What a sandboxed process may do besides computing and using its open descriptors. Each level
+/// includes the previous one, and all but the first need Landlock (Linux 5.13).
+enum privilege {
+    COMPUTE,
+    /// Reading the system's fonts and libraries.
+    READ_SYSTEM_FILES,
+    /// Replacing itself with ffmpeg, which stays in the sandbox.
+    RUN_FFMPEG,
+};
+
+#define FFMPEG_PATH "/usr/bin/ffmpeg"
+
+/// Confines the process, and limits its memory and CPU time. It must have only one thread. Returns
+/// false on failure.
+bool enter_sandbox(enum privilege privilege);

@@ -1,166 +1,212 @@
 #define _GNU_SOURCE
 #include "CThumbnail.h"
-#include "Orientation.h"
 #include "Sandbox.h"
+#include "Video.h"
 #include <dlfcn.h>
-#include <limits.h>
-#include <stdarg.h>
-#include <stdbool.h>
+#include <endian.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
-enum status { CREATED = 0, UNREADABLE = 1, UNAVAILABLE = 3 };
+/// The longer side of each thumbnail in pixels, as in `ThumbnailSize`.
+static const int sides[] = {160, 640, 2048};
+enum { size_count = sizeof sides / sizeof sides[0] };
 
-static const int max_side = 256;
-static const int max_bytes = 12000;
+/// Thumbnails aren't charged to a quota, so none may be much larger than its file.
+static const size_t min_allowance_bytes = 100 << 10, max_allowance_bytes = 1 << 20;
 
-/// The leading members of `gdImage`, which are the same in every release of libgd.so.3.
-struct image {
-    unsigned char **palette_pixels;
-    int width;
-    int height;
+/// The loaders that each format may use. All others are blocked.
+static const struct {
+    const char *format, *loader;
+} loaders[] = {
+    {"image", "VipsForeignLoadJpeg"},  {"image", "VipsForeignLoadPng"},
+    {"image", "VipsForeignLoadNsgif"}, {"image", "VipsForeignLoadWebp"},
+    {"image", "VipsForeignLoadTiff"},  {"heif", "VipsForeignLoadHeif"},
+    {"pdf", "VipsForeignLoadPdf"},     {"video", "VipsForeignLoadJpeg"},
 };
 
-typedef struct image *decoder(int size, void *bytes);
+typedef struct VipsImage Image;
+/// Values of `VipsSize` and `VipsInterpretation`.
+enum { size_both = 0, size_down = 2, interpretation_srgb = 22 };
 
-/// libgd is loaded on demand. It depends on fifty other libraries, and nodes that generate no
-/// thumbnails don't need it.
-static struct {
-    decoder *jpeg, *png, *gif, *webp, *heif, *avif;
-    struct image *(*create)(int width, int height);
-    void (*resample)(
-        struct image *to, struct image *from, int to_x, int to_y, int from_x, int from_y,
-        int to_width, int to_height, int from_width, int from_height);
-    int (*pixel)(struct image *, int x, int y);
-    void (*set_pixel)(struct image *, int x, int y, int colour);
-    void (*blend)(struct image *, int is_blending);
-    void (*save_alpha)(struct image *, int is_saving);
-    void *(*write_webp)(struct image *, int *size, int quality);
-    void (*silence)(void (*)(int, const char *, va_list));
-} gd;
+/// libvips (8.13 or later) is loaded at run time. It depends on a hundred other libraries, which
+/// neither the build nor a node should need. Its operations return 0 on success, and end with
+/// options and `NULL`. Nothing is freed, since the process is about to exit.
+#define VIPS_FUNCTIONS(F) \
+    F(int, init, const char *program) \
+    F(void, concurrency_set, int threads) \
+    F(void, operation_block_set, const char *name, int is_blocked) \
+    F(int, jpegload_buffer, const void *bytes, size_t count, Image **out, ...) \
+    F(int, thumbnail_buffer, const void *bytes, size_t count, Image **out, int width, ...) \
+    F(int, thumbnail_image, Image *in, Image **out, int width, ...) \
+    F(int, icc_transform, Image *in, Image **out, const char *profile, ...) \
+    F(int, colourspace, Image *in, Image **out, int interpretation, ...) \
+    F(int, extract_band, Image *in, Image **out, int band, ...) \
+    F(int, min, Image *in, double *out, ...) \
+    F(int, jpegsave_buffer, Image *in, const void **bytes, size_t *count, ...) \
+    F(int, webpsave_buffer, Image *in, const void **bytes, size_t *count, ...) \
+    F(Image *, image_copy_memory, Image *) \
+    F(int, image_get_width, const Image *) \
+    F(int, image_get_height, const Image *) \
+    F(size_t, image_get_typeof, const Image *, const char *name) \
+    F(int, image_get_string, const Image *, const char *name, const char **out)
 
-static void ignore(int priority, const char *format, va_list arguments) {
-    (void)priority, (void)format, (void)arguments;
-}
+#define DECLARE(result, name, ...) result (*name)(__VA_ARGS__);
+#define RESOLVE(result, name, ...) &&(vips.name = dlsym(library, "vips_" #name))
+static struct { VIPS_FUNCTIONS(DECLARE) } vips;
 
-static bool load_library(void) {
-    void *library = dlopen("libgd.so.3", RTLD_NOW | RTLD_LOCAL);
-    if (library == NULL) return false;
-    // Some builds of libgd lack some decoders.
-    gd.jpeg = dlsym(library, "gdImageCreateFromJpegPtr");
-    gd.png = dlsym(library, "gdImageCreateFromPngPtr");
-    gd.gif = dlsym(library, "gdImageCreateFromGifPtr");
-    gd.webp = dlsym(library, "gdImageCreateFromWebpPtr");
-    gd.heif = dlsym(library, "gdImageCreateFromHeifPtr");
-    gd.avif = dlsym(library, "gdImageCreateFromAvifPtr");
-    gd.create = dlsym(library, "gdImageCreateTrueColor");
-    gd.resample = dlsym(library, "gdImageCopyResampled");
-    gd.pixel = dlsym(library, "gdImageGetTrueColorPixel");
-    gd.set_pixel = dlsym(library, "gdImageSetPixel");
-    gd.blend = dlsym(library, "gdImageAlphaBlending");
-    gd.save_alpha = dlsym(library, "gdImageSaveAlpha");
-    gd.write_webp = dlsym(library, "gdImageWebpPtrEx");
-    gd.silence = dlsym(library, "gdSetErrorMethod");
-    return gd.create && gd.resample && gd.pixel && gd.set_pixel && gd.blend && gd.save_alpha
-        && gd.write_webp && gd.silence;
-}
-
-/// Selects a decoder by magic number, since the file extension may be wrong.
-static decoder *decoder_of(const unsigned char *bytes, size_t count) {
-    if (count < 16) return NULL;
-    if (memcmp(bytes, "\xff\xd8\xff", 3) == 0) return gd.jpeg;
-    if (memcmp(bytes, "\x89PNG\r\n\x1a\n", 8) == 0) return gd.png;
-    if (memcmp(bytes, "GIF8", 4) == 0) return gd.gif;
-    if (memcmp(bytes, "RIFF", 4) == 0 && memcmp(bytes + 8, "WEBP", 4) == 0) return gd.webp;
-    if (memcmp(bytes + 4, "ftyp", 4) != 0) return NULL;
-    return memcmp(bytes + 8, "avi", 3) == 0 ? gd.avif : gd.heif;
-}
-
-static struct image *new_image(int width, int height) {
-    struct image *image = gd.create(width, height);
-    if (image == NULL) return NULL;
-    gd.blend(image, 0);
-    gd.save_alpha(image, 1);
-    return image;
-}
-
-static struct image *scale_down(struct image *image) {
-    int longer = image->width > image->height ? image->width : image->height;
-    if (longer <= 0) return NULL;
-    double scale = longer > max_side ? (double)max_side / longer : 1;
-    int width = (int)(image->width * scale + 0.5), height = (int)(image->height * scale + 0.5);
-    if (width < 1) width = 1;
-    if (height < 1) height = 1;
-    struct image *small = new_image(width, height);
-    if (small != NULL)
-        gd.resample(small, image, 0, 0, 0, 0, width, height, image->width, image->height);
-    return small;
-}
-
-static struct image *upright(struct image *image, int orientation) {
-    if (orientation == 1) return image;
-    bool is_on_side = orientation >= 5;
-    int width = is_on_side ? image->height : image->width;
-    int height = is_on_side ? image->width : image->height;
-    struct image *turned = new_image(width, height);
-    if (turned == NULL) return NULL;
-    for (int y = 0; y < height; y++) {
-        for (int x = 0; x < width; x++) {
-            int from_x = is_on_side ? y : x, from_y = is_on_side ? x : y;
-            // Orientations 2, 3, 7 and 8 mirror the source's x axis; 3, 4, 6 and 7 its y axis.
-            if (orientation == 2 || orientation == 3 || orientation == 7 || orientation == 8)
-                from_x = image->width - 1 - from_x;
-            if (orientation == 3 || orientation == 4 || orientation == 6 || orientation == 7)
-                from_y = image->height - 1 - from_y;
-            gd.set_pixel(turned, x, y, gd.pixel(image, from_x, from_y));
-        }
+static bool load_library(const char *format) {
+    // The sandbox allows neither generated code nor temporary files.
+    setenv("VIPS_NOVECTOR", "1", 1);
+    setenv("VIPS_DISC_THRESHOLD", "100g", 1);
+    void *library = dlopen("libvips.so.42", RTLD_LAZY | RTLD_LOCAL);
+    if (!(library VIPS_FUNCTIONS(RESOLVE)) || vips.init("holdfast") != 0) return false;
+    size_t (*type_named)(const char *) = dlsym(library, "g_type_from_name");
+    vips.concurrency_set(1);
+    vips.operation_block_set("VipsForeignLoad", true);
+    bool has_loader = false;
+    for (size_t i = 0; i < sizeof loaders / sizeof loaders[0]; i++) {
+        if (strcmp(loaders[i].format, format) != 0) continue;
+        vips.operation_block_set(loaders[i].loader, false);
+        has_loader |= type_named(loaders[i].loader) != 0;
     }
-    return turned;
+    return has_loader;
 }
 
-static bool write_all(const unsigned char *bytes, size_t count) {
-    while (count > 0) {
-        ssize_t written = write(STDOUT_FILENO, bytes, count);
-        if (written <= 0) return false;
-        bytes += written;
-        count -= (size_t)written;
+static int longer_side(const Image *image) {
+    int width = vips.image_get_width(image), height = vips.image_get_height(image);
+    return width > height ? width : height;
+}
+
+/// Opens a file as an upright image of the largest size, or returns `NULL`. Formats that can be
+/// decoded at a lower resolution or line by line never occupy their full size in memory.
+static Image *open_image(struct bytes file, bool is_pdf) {
+    int side = sides[size_count - 1];
+    Image *image;
+    if (vips.jpegload_buffer(file.start, file.count, &image, NULL)) {
+        int failed = vips.thumbnail_buffer(
+            file.start, file.count, &image, side, "height", side, "size",
+            is_pdf ? size_both : size_down, "option_string", "fail_on=truncated", NULL);
+        return failed ? NULL : image;
     }
-    return true;
+    // libvips would decode a photo of 4032 pixels in full. Half of that is large enough, and needs
+    // no resampling.
+    int factor = 8;
+    while (factor > 1 && longer_side(image) / factor < side * 15 / 16) factor /= 2;
+    int failed = vips.jpegload_buffer(file.start, file.count, &image, "shrink", factor, NULL)
+        || vips.thumbnail_image(image, &image, side, "height", side, "size", size_down, NULL);
+    return failed ? NULL : image;
 }
 
-static unsigned char *read_input(size_t *count) {
-    off_t size = lseek(STDIN_FILENO, 0, SEEK_END);
-    if (size <= 0 || size > INT_MAX || lseek(STDIN_FILENO, 0, SEEK_SET) != 0) return NULL;
-    unsigned char *bytes = malloc((size_t)size);
-    *count = 0;
-    while (bytes != NULL && *count < (size_t)size) {
-        ssize_t got = read(STDIN_FILENO, bytes + *count, (size_t)size - *count);
-        if (got <= 0) return NULL;
-        *count += (size_t)got;
+/// Computes an image's pixels in sRGB, or returns `NULL`.
+static Image *decode(Image *image) {
+    Image *converted;
+    // A broken color profile is ignored.
+    if (vips.image_get_typeof(image, "icc-profile-data")
+        && !vips.icc_transform(image, &converted, "srgb", "embedded", true, NULL))
+        image = converted;
+    if (vips.colourspace(image, &converted, interpretation_srgb, NULL)) return NULL;
+    return vips.image_copy_memory(converted);
+}
+
+static Image *shrink(Image *image, int side) {
+    Image *small;
+    if (vips.thumbnail_image(image, &small, side, "height", side, "size", size_down, NULL))
+        return NULL;
+    return vips.image_copy_memory(small);
+}
+
+static bool is_transparent(Image *image) {
+    Image *alpha;
+    double min;
+    return !vips.extract_band(image, &alpha, 3, NULL) && !vips.min(alpha, &min, NULL) && min < 255;
+}
+
+/// Encodes an image, and shrinks it until it fits the allowance. The result is empty on failure.
+static struct bytes encode(Image *image, bool as_webp, size_t allowance) {
+    for (; image != NULL; image = shrink(image, longer_side(image) * 2 / 3)) {
+        struct bytes out;
+        // JPEG is faster to encode.
+        int failed = as_webp
+            ? vips.webpsave_buffer(
+                image, &out.start, &out.count, "Q", 80, "strip", true, "effort", 1, NULL)
+            : vips.jpegsave_buffer(
+                image, &out.start, &out.count, "Q", 80, "strip", true, "optimize_coding", true,
+                NULL);
+        if (failed) break;
+        if (out.count <= allowance) return out;
     }
-    return bytes;
+    return (struct bytes){"", 0};
 }
 
-static enum status create_thumbnail(void) {
-    if (!load_library() || !enter_sandbox()) return UNAVAILABLE;
-    gd.silence(ignore);
-    size_t count = 0;
-    unsigned char *bytes = read_input(&count);
-    if (bytes == NULL) return UNREADABLE;
-    decoder *decode = decoder_of(bytes, count);
-    struct image *image = decode == NULL ? NULL : decode((int)count, bytes);
-    if (image != NULL) image = scale_down(image);
-    // The decoders of other formats apply the orientation themselves.
-    if (image != NULL && decode == gd.jpeg) image = upright(image, jpeg_orientation(bytes, count));
-    if (image == NULL) return UNREADABLE;
-    for (int quality = 80; quality > 0; quality -= 20) {
-        int size = 0;
-        void *webp = gd.write_webp(image, &size, quality);
-        if (webp == NULL) return UNREADABLE;
-        if (size <= max_bytes) return write_all(webp, (size_t)size) ? CREATED : UNREADABLE;
+/// Parses a date as Exif or ISO 8601 write it, without its zone. Returns 0 if it isn't one.
+static time_t parse_date(const char *text) {
+    struct tm date = {0};
+    bool is_date = strptime(text, "%Y:%m:%d %T", &date) || strptime(text, "%Y-%m-%dT%T", &date);
+    return is_date ? timegm(&date) : 0;
+}
+
+static const char *field(const Image *image, const char *name) {
+    const char *value;
+    return vips.image_get_string(image, name, &value) ? "" : value;
+}
+
+/// Returns when a photo or video was taken, or 0. A time without a zone counts as UTC.
+static time_t date_taken(const Image *image, struct bytes video_tags) {
+    static const char key[] = "\ncreation_time=";
+    const char *text = strndup(video_tags.start, video_tags.count);
+    const char *tag = text == NULL ? NULL : strstr(text, key);
+    if (tag != NULL) return parse_date(tag + strlen(key));
+    time_t local = parse_date(field(image, "exif-ifd2-DateTimeOriginal"));
+    struct tm zone = {0};
+    strptime(field(image, "exif-ifd2-OffsetTimeOriginal"), "%z", &zone);
+    return local == 0 ? 0 : local - zone.tm_gmtoff;
+}
+
+static bool write_record(struct bytes record) {
+    uint32_t count = htole32((uint32_t)record.count);
+    return fwrite(&count, sizeof count, 1, stdout) == 1
+        && fwrite(record.start, 1, record.count, stdout) == record.count && fflush(stdout) == 0;
+}
+
+static enum status write_thumbnails(Image *largest, time_t taken, size_t allowance) {
+    char date[24] = "";
+    if (taken != 0) snprintf(date, sizeof date, "%lld", (long long)taken);
+    if (!write_record((struct bytes){date, strlen(date)})) return FAILED;
+    int count = 1;
+    while (count < size_count && sides[count - 1] < longer_side(largest)) count++;
+    Image *images[size_count];
+    images[count - 1] = largest;
+    for (int i = count - 2; i >= 0; i--)
+        if ((images[i] = shrink(images[i + 1], sides[i])) == NULL) return UNREADABLE;
+    bool as_webp = is_transparent(largest);
+    for (int i = 0; i < count; i++) {
+        struct bytes encoded = encode(images[i], as_webp, allowance);
+        if (encoded.count == 0) return UNREADABLE;
+        if (!write_record(encoded)) return FAILED;
     }
-    return UNREADABLE;
+    return DONE;
 }
 
-_Noreturn void holdfast_thumbnail_process(void) { _exit(create_thumbnail()); }
+static enum status create_thumbnails(const char *format, int64_t size) {
+    struct bytes input = map_file(STDIN_FILENO), tags = {"", 0};
+    if (input.count == 0) return FAILED;
+    size_t allowance = 2 * input.count;
+    if (allowance < min_allowance_bytes) allowance = min_allowance_bytes;
+    if (allowance > max_allowance_bytes) allowance = max_allowance_bytes;
+    enum status status = strcmp(format, "video") == 0 ? extract_frame(&input, size, &tags) : DONE;
+    if (status != DONE) return status;
+    // A PDF may use fonts that it doesn't contain.
+    bool is_pdf = strcmp(format, "pdf") == 0;
+    if (!load_library(format) || !enter_sandbox(is_pdf ? READ_SYSTEM_FILES : COMPUTE))
+        return UNSUPPORTED;
+    Image *image = open_image(input, is_pdf);
+    if (image == NULL || (image = decode(image)) == NULL) return UNREADABLE;
+    return write_thumbnails(image, date_taken(image, tags), allowance);
+}
+
+_Noreturn void holdfast_thumbnail_process(const char *format, int64_t size) {
+    _exit(create_thumbnails(format, size));
+}

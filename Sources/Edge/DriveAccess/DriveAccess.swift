@@ -24,7 +24,7 @@ package final class DriveAccess: Sendable {
     package let passwords: PasswordHashing
     package let linkPasswords: LinkPasswords
     package let reads: ReadAudit
-    let thumbnails: Thumbnails
+    let thumbnails: ThumbnailDecoder
     /// The process-wide instance, if this one belongs to a request.
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
@@ -34,7 +34,7 @@ package final class DriveAccess: Sendable {
         self.passwords = PasswordHashing(objects.environment)
         self.linkPasswords = LinkPasswords(self.passwords, objects)
         self.reads = ReadAudit(objects, registry: registry)
-        self.thumbnails = Thumbnails()
+        self.thumbnails = ThumbnailDecoder(objects.environment)
         self.shared = nil
     }
 
@@ -181,7 +181,9 @@ package final class DriveAccess: Sendable {
             outcome = try await self.store(source, upload, in: bucket, on: loop, deadline: deadline)
         } catch { throw .access(error) }
         switch outcome {
-        case .itemChanged(let item): return item.maskingName(as: upload.path.names.last)
+        case .itemChanged(let place):
+            self.objects.newFiles.add(place.item, in: upload.drive)
+            return place.maskingName(as: upload.path.names.last)
         case .driveRefused(let refusal): throw .refused(refusal)
         case .bucketReplaced: throw .access(self.objects.buckets.bucketReplaced(bucket))
         case .chunkMarkedForDeletion: throw .access(self.objects.bodies.lateCommit())

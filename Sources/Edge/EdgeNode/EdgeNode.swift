@@ -148,6 +148,7 @@ package final class EdgeNode: Sendable {
         self.cluster.loop.spawn { await self.cluster.probeLeaders() }
         let ports = EdgePorts(http: edge.port, https: self.addresses.https?.port)
         self.cluster.loop.spawn { await self.cluster.publish(ports) }
+        self.cluster.loop.spawn { await self.drives.generateThumbnailsAhead(on: self.cluster.loop) }
         let blocks = self.drives.objects.blocks
         self.cluster.loop.spawn { await self.cluster.publish(reports: { CacheReport(blocks) }) }
     }

@@ -102,7 +102,7 @@ extension FilesRoute {
     static let downloadURLs: [FilesRoute] = [
         .init(.get, "{}/{}", DownloadURLOperations.get),
         .init(.head, "{}/{}", DownloadURLOperations.get),
-        .init(.get, "{}/{}/thumbnail", DownloadURLOperations.getThumbnail),
-        .init(.head, "{}/{}/thumbnail", DownloadURLOperations.getThumbnail),
+        .init(.get, "{}/{}/thumbnail/{}", DownloadURLOperations.getThumbnail),
+        .init(.head, "{}/{}/thumbnail/{}", DownloadURLOperations.getThumbnail),
     ]
 }

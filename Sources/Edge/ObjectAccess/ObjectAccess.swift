@@ -24,6 +24,7 @@ package final class ObjectAccess: Sendable {
     package let bodies: BodyWriter
     let currentObjects: CurrentObjects
     package let driveWatchers: DriveWatchers
+    package let newFiles: NewFiles
     let chunkReader: ChunkReader
     package let blocks: BlockReader
     /// Whether operations on a drive act as its owner instead of `caller`.
@@ -54,6 +55,7 @@ package final class ObjectAccess: Sendable {
         self.currentObjects = CurrentObjects(
             settings, environment: environment, buckets: self.buckets, counters: self.counters)
         self.driveWatchers = DriveWatchers(cluster, self.currentObjects.heads)
+        self.newFiles = NewFiles()
         self.isForOwners = true
         self.caller = nil
         self.onRead = nil
@@ -92,6 +94,7 @@ package final class ObjectAccess: Sendable {
         (self.bodies, self.buckets) = (bodies, bodies.buckets)
         self.currentObjects = access.currentObjects
         self.driveWatchers = access.driveWatchers
+        self.newFiles = access.newFiles
         self.chunkReader = access.chunkReader
         self.blocks = access.blocks
         self.isForOwners = isForOwners

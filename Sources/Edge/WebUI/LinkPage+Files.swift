@@ -2,6 +2,7 @@ import Catalog
 import DriveAccess
 import Formats
 import Gateway
+import ObjectAccess
 import Primitives
 
 /// Folder listings and file previews.

@@ -16,7 +16,9 @@ enum Holdfast {
     static func main() {
         var words = ProgramEnvironment.arguments[...]
         // Edges run this hidden command. It must enter its sandbox before any thread starts.
-        if words == ["thumbnail"] { holdfast_thumbnail_process() }
+        if words.count == 3, words[0] == "thumbnail", let size = Int64(words[2]) {
+            holdfast_thumbnail_process(words[1], size)
+        }
         guard let name = words.popFirst() else { Self.exit(usage: "missing command") }
         if ["version", "--version"].contains(name) {
             // The RecordCommit plugin generates `buildCommit`.

@@ -1,15 +1,15 @@
 import Glibc
 import Primitives
 
-/// A job for a sandboxed child process, which runs this executable with `name` as its only
-/// argument.
+/// A job for a sandboxed child process, which runs this executable with `arguments`. It writes
+/// records, each after its length as 32 bits in little-endian order.
 package struct IsolatedWork: Sendable {
-    package let name: String
+    package let arguments: [String]
     package let input: [UInt8]
     package let outputLimitBytes: Int
 
-    package init(_ name: String, on input: [UInt8], outputLimitBytes: Int) {
-        self.name = name
+    package init(_ arguments: [String], on input: [UInt8], outputLimitBytes: Int) {
+        self.arguments = arguments
         self.input = input
         self.outputLimitBytes = outputLimitBytes
     }
@@ -17,17 +17,34 @@ package struct IsolatedWork: Sendable {
 
 /// The outcome of `Environment.isolate`.
 package enum IsolatedResult: Equatable, Sendable {
-    case done([UInt8])
+    case done(records: [[UInt8]])
     /// The input cannot be processed, and retrying will not help.
     case invalidInput
+    /// This machine lacks something that inputs of this kind need.
+    case unsupported
     /// The process could not start or timed out. A retry may succeed.
     case unavailable
+}
+
+extension IsolatedResult {
+    private static let maxRecords = 16
+
+    fileprivate init(output: [UInt8]) {
+        var (rest, records) = (output[...], [[UInt8]]())
+        while rest.count >= 4, records.count < Self.maxRecords {
+            let count = rest.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
+            guard count <= rest.count - 4 else { break }
+            records.append(Array(rest.dropFirst(4).prefix(count)))
+            rest = rest.dropFirst(4 + count)
+        }
+        self = rest.isEmpty ? .done(records: records) : .invalidInput
+    }
 }
 
 extension RealEnvironment {
     package func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult {
         // Use /proc, because an upgrade may have replaced the executable on disk.
-        var command = ChildCommand(program: "/proc/self/exe", arguments: [work.name])
+        var command = ChildCommand(program: "/proc/self/exe", arguments: work.arguments)
         command.environment = [:]
         command.input = work.input
         command.output = .captured(limitBytes: work.outputLimitBytes)
@@ -42,8 +59,9 @@ extension RealEnvironment {
             return .unavailable
         }
         switch status {
-        case .exited(0): return .done(await child.capturedOutput())
+        case .exited(0): return IsolatedResult(output: await child.capturedOutput())
         case .exited(1): return .invalidInput
+        case .exited(3): return .unsupported
         // SIGKILL comes from the OOM killer. Any other signal means that the input crashed the
         // process or exceeded its limits.
         case .signalled(let signal) where signal != SIGKILL: return .invalidInput

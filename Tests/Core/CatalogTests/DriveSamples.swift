@@ -31,12 +31,11 @@ enum DriveSamples {
         DriveItem(ItemNumber(rawValue: 5), in: user("bob").drive),
         named: unwrap(ItemName("Plans")))
 
-    /// A three-byte thumbnail.
     static let thumbnail = NewThumbnail(
-        size: 3, etag: tag("p"), contentType: "image/webp",
+        size: UInt64(chunk(77).plainLength), etag: tag("p"), contentType: "image/jpeg",
         ObjectContent(
-            .inline(name: ChunkName(incarnation: 9, counter: 2), sealed: [4, 5, 6]),
-            placedBy: LayoutVersion(1), sealedFor: VersionID(rawValue: 3)))
+            .chunks([chunk(77)]), placedBy: LayoutVersion(1), sealedFor: VersionID(rawValue: 3),
+            oldestSealed: neverStale))
 
     private static var changes: UserChanges {
         var changes = UserChanges()
@@ -159,7 +158,8 @@ enum DriveSamples {
                     ], in: drive)),
             AnyCommand(self.limitedLink),
             AnyCommand(
-                StoreThumbnail(self.thumbnail, of: ManifestID(rawValue: 9), in: drive)),
+                StoreThumbnail(
+                    self.thumbnail, taken: neverStale, of: ManifestID(rawValue: 9), in: drive)),
             AnyCommand(StoreThumbnail(nil, of: ManifestID(rawValue: 9), in: drive)),
             AnyCommand(
                 CountDownload(
@@ -350,7 +350,8 @@ enum DriveSamples {
             AuditQuery(
                 of: drive, for: subject, after: AuditPosition(bytes: Array(repeating: 1, count: 18))
             )),
-        AnyQuery(ThumbnailQuery(of: deep, version: revision, in: drive, for: subject)),
+        AnyQuery(
+            ThumbnailQuery(of: deep, size: .large, version: revision, in: drive, for: subject)),
     ]
 
     /// Returns query results produced by a real drive.

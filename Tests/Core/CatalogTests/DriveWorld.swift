@@ -76,14 +76,20 @@ final class DriveWorld {
         return PutFiles.File(put.file, content, to: path)
     }
 
-    /// Returns a command that stores a three-byte thumbnail for a file.
-    func storeThumbnail(of path: ItemPath) throws -> StoreThumbnail {
+    /// Returns a command that stores thumbnails of 10 and 20 bytes for a file.
+    func storeThumbnail(of path: ItemPath, sealed: Timestamp? = neverStale) throws -> StoreThumbnail
+    {
         let file = unwrap(try self.item(path)?.file)
+        let chunks = [UInt32(10), 20].map {
+            ChunkReference(
+                name: ChunkName(incarnation: 99, counter: UInt64($0)), plainLength: $0,
+                sealedLength: $0 + 16, holders: chunk(1).holders)
+        }
         let thumbnail = NewThumbnail(
-            size: 3, etag: tag("p"), contentType: "image/webp",
+            size: 30, etag: tag("p"), contentType: "image/jpeg",
             ObjectContent(
-                .inline(name: ChunkName(incarnation: 9, counter: 2), sealed: [4, 5, 6]),
-                placedBy: LayoutVersion(1), sealedFor: self.sealedFor))
+                .chunks(chunks), placedBy: LayoutVersion(1), sealedFor: self.sealedFor,
+                oldestSealed: sealed))
         return StoreThumbnail(thumbnail, of: file.head.manifest, in: self.drive)
     }
 

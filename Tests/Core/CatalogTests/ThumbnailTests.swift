@@ -1,5 +1,6 @@
 import Catalog
 import CatalogNames
+import OrderedStorage
 import Primitives
 import Testing
 
@@ -22,7 +23,7 @@ import Testing
             Issue.record("\(String(describing: made))")
             return
         }
-        #expect(thumbnail.head.size == 3 && thumbnail.head.etag == tag("p"))
+        #expect(thumbnail.head.size == 10 && thumbnail.head.etag == tag("p"))
         try world.change(CopyFile(path("a"), to: path("b"), in: world.drive, by: ada))
         #expect(try self.thumbnail(of: "b", in: world) == made)
 
@@ -36,6 +37,42 @@ import Testing
         try world.change(
             CopyFile(path("a"), version: before, to: path("c"), in: world.drive, by: ada))
         #expect(try self.thumbnail(of: "c", in: world) == made)
+    }
+
+    @Test func `each size has its chunk, and the last chunk serves as the larger sizes`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        try world.send(world.storeThumbnail(of: path("a")))
+        let sizes = try ThumbnailSize.allCases.map { size -> UInt64? in
+            let query = ThumbnailQuery(of: path("a"), size: size, in: world.drive, for: ada)
+            guard case .stored(let found) = try world.ask(query).found else { return nil }
+            return found.head.size
+        }
+        #expect(sizes == [10, 20, 20])
+    }
+
+    @Test func `thumbnails whose chunks may have been deleted as orphans are refused`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        let store = try world.storeThumbnail(of: path("a"), sealed: nil)
+        #expect(try world.send(store) == .thumbnailUnusable)
+        #expect(try world.group.view.thumbnails(of: store.manifest, in: world.drive) == nil)
+    }
+
+    @Test func `the result of an old release is replaced, and the date taken is kept`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        let manifest = try world.storeThumbnail(of: path("a")).manifest
+        try world.send(StoreThumbnail(nil, of: manifest, in: world.drive))
+        let rows = world.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: [0x6f]))
+        var old = WriteBatch()
+        old.put(CatalogFamilies.rows, try #require(try rows.next()).key, [1, 0])
+        try world.group.store.write(old, .unlogged)
+        #expect(try world.group.view.thumbnails(of: manifest, in: world.drive) == nil)
+
+        let taken = Timestamp(milliseconds: 7_000)
+        try world.send(StoreThumbnail(nil, taken: taken, of: manifest, in: world.drive))
+        #expect(try world.group.view.thumbnails(of: manifest, in: world.drive)?.taken == taken)
     }
 
     @Test func `the first result is kept, even if it is that there is no thumbnail`() throws {
@@ -63,6 +100,9 @@ import Testing
             try world.change(PurgeItem(number, in: world.drive, by: ada))
         }
         #expect(try !SlotMoveGroups.kinds(of: world.group).contains([0, 0x6f]))
+        #expect(try world.group.manifestCount(of: world.drive) == 0)
+        let name = ChunkName(incarnation: 99, counter: 10)
+        #expect(try world.group.view.chunk(name, in: world.drive.slot)?.lifecycle != .referenced(1))
         #expect(try world.send(store) == .fileGone)
     }
 

@@ -40,7 +40,7 @@ import Testing
             let link = try await ben.link(id)
             let urls = [
                 try await Self.signed(["id": .text(id)], ada).string("url"),
-                try await Self.signed(["id": .text(id), "thumbnail": true], ada).string("url"),
+                try await Self.signed(["id": .text(id), "thumbnail": "small"], ada).string("url"),
                 link.string("path"), "\(link.string("path"))?thumbnail=1",
             ]
             for url in urls { try await Self.expectReuse(url, ben) }

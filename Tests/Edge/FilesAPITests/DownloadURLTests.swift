@@ -145,12 +145,12 @@ extension APIClient {
     @Test func `a thumbnail's URL doesn't open the file`() throws {
         try APIClient.run { _, ben in
             let id = try await ben.create("ben/a.gif", "GIF89a")
-            let url = try await ben.signed(["id": .text(id), "thumbnail": true])
+            let url = try await ben.signed(["id": .text(id), "thumbnail": "large"])
                 .has(["content_hash": .null]).string("url")
             // The simulated thumbnail process fails at random.
             try await ben.eventually { try await ben.status(of: url) == 200 }
-            expectEqual(try await ben.anonymous.get(url).headers.text("content-type"), "image/webp")
-            expectEqual(try await ben.status(of: url.replacing("/thumbnail", with: "")), 403)
+            expectEqual(try await ben.anonymous.get(url).headers.text("content-type"), "image/jpeg")
+            expectEqual(try await ben.status(of: url.replacing("/thumbnail/large", with: "")), 403)
         }
     }
 

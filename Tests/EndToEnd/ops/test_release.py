@@ -79,7 +79,7 @@ class Administrator:
     def upload_image(self):
         """Also checks that the thumbnail's sandbox works inside the service's own."""
         file = json.loads(self.send("content/admin/pixel.png", "-XPUT", "--data-binary", "@-", body=PIXEL))
-        assert self.send(f"files/{file['id']}/thumbnail")[8:12] == b"WEBP"
+        assert self.send(f"files/{file['id']}/thumbnail").startswith((b"\xff\xd8", b"RIFF"))
 
     def has_image(self):
         return self.send("content/admin/pixel.png") == PIXEL

@@ -28,7 +28,7 @@ def test_a_thumbnail_is_found_by_file_id_and_by_path(user, image):
         request = urllib.request.Request(
             f"{user.url}/index.php/core/preview{query}&x=64&y=64", headers=basic_authorization(user))
         with urllib.request.urlopen(request) as response:
-            assert response.headers["Content-Type"] == "image/webp" and 0 < len(response.read()) < 20_000
+            assert response.headers["Content-Type"] == "image/jpeg" and 0 < len(response.read()) < 20_000
 
 
 @pytest.mark.parametrize("app", ["(Android) Nextcloud-android/35.0.0", "(iOS) Nextcloud-iOS/35.2.1"])

@@ -1,10 +1,18 @@
 // The body of the sandboxed child process that generates thumbnails.
 #pragma once
+#include <stdint.h>
 
-/// Reads an image from standard input and writes a WebP thumbnail to standard output: upright,
-/// without metadata, at most 256 pixels on its longer side and at most 12 KB.
+/// Reads a file from standard input, and writes its thumbnails to standard output.
+///
+/// The output is a sequence of records, each with a 32-bit little-endian length. The first is the
+/// date taken, in decimal seconds since 1970, or empty. One to three images follow, smallest first:
+/// upright, in sRGB, without metadata, and JPEG, or WebP if they are transparent. Sizes that would
+/// repeat the previous image are left out.
 ///
 /// Exits with 0 on success, with 1 if the input cannot be decoded within the resource limits, and
-/// with 3 if libgd or the sandbox is unavailable. It enters the sandbox before reading any input,
-/// because image decoders have security bugs.
-_Noreturn void holdfast_thumbnail_process(void);
+/// with 3 if this machine lacks a library, a program or a sandbox that the format needs. Nothing
+/// parses the input outside a sandbox, because decoders have security bugs.
+///
+/// `format` is "image", "heif", "pdf" or "video", and `size` is the size of the file. If a video is
+/// larger than the input, the input's two halves are its beginning and its end.
+_Noreturn void holdfast_thumbnail_process(const char *format, int64_t size);

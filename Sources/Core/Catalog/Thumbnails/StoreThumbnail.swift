@@ -2,27 +2,35 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Stores the thumbnail of a file's content, or records that none can be generated.
+/// Stores the thumbnails of a file's content, or records that none can be generated.
 package struct StoreThumbnail: Command {
     package static let rules = CommandRules(
         tag: 91, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)
 
     package let drive: BucketName
-    /// The content that the thumbnail was generated from.
+    /// The content that the thumbnails were generated from.
     package let manifest: ManifestID
-    /// The thumbnail, or `nil` if the content is not a readable image.
+    /// The thumbnails, or `nil` if the content can't be decoded.
     package let thumbnail: NewThumbnail?
+    /// When the photo or video was taken, if it says so.
+    package let taken: Timestamp?
 
-    package init(_ thumbnail: NewThumbnail?, of manifest: ManifestID, in drive: BucketName) {
+    package init(
+        _ thumbnail: NewThumbnail?, taken: Timestamp? = nil, of manifest: ManifestID,
+        in drive: BucketName
+    ) {
         self.drive = drive
         self.manifest = manifest
         self.thumbnail = thumbnail
+        self.taken = taken
     }
 
     package enum Outcome: UInt8, CommandOutcome {
         case thumbnailStored = 200
         /// The file or its drive has been deleted.
         case fileGone = 201
+        /// The thumbnails aren't in chunks, or a chunk is already marked for deletion.
+        case thumbnailUnusable = 132
     }
 
     package var slot: Slot? { self.drive.slot }
@@ -32,31 +40,35 @@ package struct StoreThumbnail: Command {
             self.thumbnail.map({ $0.content.sealedFor == bucket.version }) ?? true,
             try entry.view.manifest(self.manifest, in: self.drive) != nil
         else { return .fileGone }
-        let key = CatalogKeys.thumbnail(of: self.manifest, in: self.drive)
-        // Two edges may generate it concurrently. Keep the first, which clients may have cached.
-        guard try entry.view.value(CatalogFamilies.rows, key) == nil else {
+        // Two edges may generate them concurrently. Keep the first, which clients may have cached.
+        guard try entry.view.thumbnails(of: self.manifest, in: self.drive) == nil else {
             return .thumbnailStored
         }
-        let object = self.thumbnail.map {
-            FoundObject(
-                ObjectHead(
-                    version: entry.version, manifest: self.manifest, isInline: true,
-                    sealedFor: $0.content.sealedFor, size: $0.size, modified: entry.now,
-                    etag: $0.etag, sha256: nil, checksums: [],
-                    attributes: ObjectAttributes(contentType: $0.contentType)),
-                $0.content.manifest)
+        var head: ObjectHead?
+        if let thumbnail {
+            guard !thumbnail.content.manifest.isInline,
+                try entry.chunks.markedChunk(in: thumbnail.content, of: self.drive.slot) == nil
+            else { return .thumbnailUnusable }
+            let id = ManifestID(rawValue: entry.version.rawValue)
+            try entry.manifests.add(thumbnail.content, as: id, in: self.drive)
+            head = ObjectHead(
+                version: entry.version, manifest: id, isInline: false, sealedFor: bucket.version,
+                size: thumbnail.size, modified: entry.now, etag: thumbnail.etag, sha256: nil,
+                checksums: [], attributes: ObjectAttributes(contentType: thumbnail.contentType))
         }
-        entry.put(CatalogFamilies.rows, key, ThumbnailRow(object: object).encoded)
+        entry.put(
+            CatalogFamilies.rows, CatalogKeys.thumbnail(of: self.manifest, in: self.drive),
+            ThumbnailRow(head: head, taken: self.taken).encoded)
         return .thumbnailStored
     }
 }
 
-/// A thumbnail, encrypted like a small object.
+/// The thumbnails of a file, stored like an object.
 package struct NewThumbnail: Equatable, Sendable {
     package let size: UInt64
     package let etag: ObjectETag
     package let contentType: String
-    /// The image, which must be inline.
+    /// One chunk for each `ThumbnailSize`, up to the size of the original.
     package let content: ObjectContent
 
     package init(
@@ -74,12 +86,15 @@ extension StoreThumbnail: WireMessage {
         writer.write(self.drive)
         writer.write(self.manifest.rawValue)
         writer.writeOptionalMessage(self.thumbnail)
+        if let taken { writer.write(taken) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let manifest = ManifestID(rawValue: try reader.read())
-        self.init(try reader.readOptionalMessage(), of: manifest, in: drive)
+        let thumbnail = try reader.readOptionalMessage(NewThumbnail.self)
+        let taken = reader.remaining > 0 ? try reader.readTimestamp() : nil
+        self.init(thumbnail, taken: taken, of: manifest, in: drive)
     }
 }
 
@@ -98,7 +113,9 @@ extension NewThumbnail: WireMessage {
             field: "content type", limit: CatalogLimits.thumbnailTypeBytes)
         let at = reader.offset
         let content = try ObjectContent(from: &reader)
-        guard content.manifest.isInline, content.allows(size: size) else {
+        guard content.allows(size: size),
+            (1...ThumbnailSize.allCases.count).contains(content.manifest.chunks?.count ?? 1)
+        else {
             throw .invalid(field: "thumbnail", offset: at)
         }
         self.init(size: size, etag: etag, contentType: contentType, content)

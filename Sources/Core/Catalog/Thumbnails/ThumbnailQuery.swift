@@ -9,16 +9,18 @@ package struct ThumbnailQuery: Query {
     package let drive: BucketName
     package let subject: Subject
     package let path: ItemPath
+    package let size: ThumbnailSize
     /// The version of the file, or `nil` for the current one.
     package let version: VersionID?
 
     package init(
-        of path: ItemPath, version: VersionID? = nil, in drive: BucketName,
-        for subject: some SubjectConvertible
+        of path: ItemPath, size: ThumbnailSize = .small, version: VersionID? = nil,
+        in drive: BucketName, for subject: some SubjectConvertible
     ) {
         self.drive = drive
         self.subject = subject.subject
         self.path = path
+        self.size = size
         self.version = version
     }
 
@@ -34,19 +36,26 @@ package struct ThumbnailQuery: Query {
             let file = try drive.file(
                 of: item, version: self.version, for: self.subject, with: access)
         else { return .absent }
-        let row = try view.row(
-            CatalogFamilies.rows,
-            CatalogKeys.thumbnail(of: file.head.manifest, in: self.drive), as: ThumbnailRow.self)
-        if let row { return .found(row.object.map { .stored($0) } ?? .unsupported) }
-        return .found(
-            .missing(try FoundObject(file.head, in: self.drive, withManifest: true, view)))
+        guard let row = try view.thumbnails(of: file.head.manifest, in: self.drive) else {
+            return .found(
+                .missing(try FoundObject(file.head, in: self.drive, withManifest: true, view)))
+        }
+        guard let all = row.head,
+            let chunk = try view.manifest(all.manifest, in: self.drive)?.chunks?
+                .prefix(Int(self.size.rawValue) + 1).last
+        else { return .found(.unsupported) }
+        let head = ObjectHead(
+            version: all.version, manifest: all.manifest, isInline: false, sealedFor: all.sealedFor,
+            size: UInt64(chunk.plainLength), modified: all.modified, etag: all.etag, sha256: nil,
+            checksums: [], attributes: all.attributes)
+        return .found(.stored(FoundObject(head, .chunks([chunk]))))
     }
 }
 
 /// The result of a `ThumbnailQuery`.
 package enum FoundThumbnail: Equatable, Sendable {
     case stored(FoundObject)
-    /// The file is not a readable image.
+    /// The file can't be decoded.
     case unsupported
     /// No thumbnail has been generated yet. Carries the file's content, to generate one from.
     case missing(FoundObject)
@@ -58,6 +67,7 @@ extension ThumbnailQuery: WireMessage {
         writer.write(self.subject)
         writer.write(self.path)
         writer.writeOptional(self.version) { $0.write($1.rawValue) }
+        writer.write(self.size.rawValue)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -67,7 +77,11 @@ extension ThumbnailQuery: WireMessage {
         let version = try reader.readOptional { (reader) throws(FormatError) in
             VersionID(rawValue: try reader.read())
         }
-        self.init(of: path, version: version, in: drive, for: subject)
+        let at = reader.offset
+        guard let size = ThumbnailSize(rawValue: try reader.read()) else {
+            throw .invalid(field: "thumbnail size", offset: at)
+        }
+        self.init(of: path, size: size, version: version, in: drive, for: subject)
     }
 }
 

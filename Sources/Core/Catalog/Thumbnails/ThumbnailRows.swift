@@ -1,17 +1,55 @@
-internal import OrderedStorage
-internal import Primitives
+package import OrderedStorage
+package import Primitives
 internal import Wire
 
-/// The thumbnails of files, by manifest. Versions and copies with the same content share a
-/// thumbnail, which is deleted with the content.
+/// The thumbnails of files, by manifest. Versions and copies with the same content share them, and
+/// they are deleted with the content.
 enum ThumbnailRows: SlotRowKind {
     static let section: UInt8 = 35
     static let firstByte: CatalogKeys.Kind? = .thumbnail
 }
 
-struct ThumbnailRow: Equatable {
-    /// The thumbnail, or `nil` if none can be generated.
-    let object: FoundObject?
+/// The sizes of a file's thumbnails. A raw value is the position of the size's chunk.
+package enum ThumbnailSize: UInt8, CaseIterable, Sendable {
+    case small, medium, large
+
+    package init?(name: String) {
+        guard let size = Self.allCases.first(where: { $0.name == name }) else { return nil }
+        self = size
+    }
+
+    package var name: String {
+        switch self {
+        case .small: "small"
+        case .medium: "medium"
+        case .large: "large"
+        }
+    }
+
+    /// The most pixels on the longer side, as in `CThumbnail`.
+    package var pixels: Int {
+        switch self {
+        case .small: 160
+        case .medium: 640
+        case .large: 2048
+        }
+    }
+}
+
+/// The result of decoding a file's content.
+package struct ThumbnailRow: Equatable, Sendable {
+    /// The thumbnails as one object with a chunk for each size, or `nil` if the content can't be
+    /// decoded. The last chunk also serves as any larger size.
+    let head: ObjectHead?
+    /// When the photo or video was taken, if it says so.
+    package let taken: Timestamp?
+    /// Whether the row is of version 1, whose single thumbnail is ignored and generated again.
+    fileprivate var isOutdated = false
+
+    init(head: ObjectHead?, taken: Timestamp?) {
+        self.head = head
+        self.taken = taken
+    }
 }
 
 extension CatalogKeys {
@@ -23,26 +61,49 @@ extension CatalogKeys {
     }
 }
 
+extension CatalogView {
+    /// Returns the result of decoding a file's content, or `nil` if it hasn't been decoded yet.
+    package func thumbnails(
+        of manifest: ManifestID, in drive: BucketName
+    ) throws(StoreError) -> ThumbnailRow? {
+        let key = CatalogKeys.thumbnail(of: manifest, in: drive)
+        let row = try self.row(CatalogFamilies.rows, key, as: ThumbnailRow.self)
+        return row?.isOutdated == false ? row : nil
+    }
+}
+
 extension Manifests {
-    /// Deletes a manifest's thumbnail. Most files have none, so it checks first to save the write.
+    /// Deletes a manifest's thumbnails, if it has any.
     func deleteThumbnail(of id: ManifestID, in bucket: BucketName) throws(StoreError) {
-        guard try self.entry.anyBucket(bucket)?.isDrive == true else { return }
         let key = CatalogKeys.thumbnail(of: id, in: bucket)
-        guard try self.entry.view.value(CatalogFamilies.rows, key) != nil else { return }
+        guard try self.entry.anyBucket(bucket)?.isDrive == true,
+            let row = try self.entry.view.row(CatalogFamilies.rows, key, as: ThumbnailRow.self)
+        else { return }
         self.entry.delete(CatalogFamilies.rows, key)
+        if let head = row.head { try self.releaseManifest(of: head, in: bucket) }
     }
 }
 
 extension ThumbnailRow: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    private static let formatVersion: UInt8 = 2
 
-    func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.writeOptionalMessage(self.object)
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.isOutdated ? 1 : Self.formatVersion)
+        writer.writeOptionalMessage(self.head)
+        if !self.isOutdated { writer.writeOptional(self.taken) { $0.write($1) } }
     }
 
-    init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.init(object: try reader.readOptionalMessage())
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        guard try reader.readVersion(upTo: Self.formatVersion) > 1 else {
+            _ = try reader.readOptionalMessage(FoundObject.self)
+            self.init(head: nil, taken: nil)
+            self.isOutdated = true
+            return
+        }
+        let head = try reader.readOptionalMessage(ObjectHead.self)
+        let taken = try reader.readOptional { (reader) throws(FormatError) in
+            try reader.readTimestamp()
+        }
+        self.init(head: head, taken: taken)
     }
 }

@@ -171,7 +171,9 @@ extension DriveAccess {
         for (index, outcome) in zip(files.indices, outcomes.files) {
             let file = files[index].file
             switch outcome {
-            case .stored(let stored): results.append(.success(.stored(stored, file)))
+            case .stored(let stored):
+                self.objects.newFiles.add(stored, file, in: drive)
+                results.append(.success(.stored(stored, file)))
             case .refused(.changed):
                 results.append(
                     await self.findSame(

@@ -168,8 +168,9 @@ package struct FileUploads: Sendable {
             // Hashing a large file takes its own time.
             let deadline = max(deadline, self.drives.objects.callDeadline)
             do throws(DriveError) {
-                return try await self.drives.change(complete, deadline: deadline)
-                    .maskingName(as: path?.names.last ?? upload.name)
+                let place = try await self.drives.change(complete, deadline: deadline)
+                self.drives.objects.newFiles.add(place.item, in: name.bucket)
+                return place.maskingName(as: path?.names.last ?? upload.name)
             } catch {
                 guard error == .refused(.changed) else { throw error }
                 // If no chunk was replaced, then the target file has changed.

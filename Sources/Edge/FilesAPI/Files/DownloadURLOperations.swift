@@ -25,7 +25,7 @@ enum DownloadURLOperations {
     private struct Wanted: Sendable {
         let file: FileReference
         let version: VersionID?
-        let isThumbnail: Bool
+        let thumbnail: ThumbnailSize?
     }
 
     private struct Found: Sendable {
@@ -113,7 +113,9 @@ enum DownloadURLOperations {
             files.append(
                 Wanted(
                     file: file, version: try member.text("version_id").map(VersionOperations.id),
-                    isThumbnail: try member.flag("thumbnail")))
+                    thumbnail: try member.text("thumbnail").map { (name) throws(Refusal) in
+                        try ThumbnailOperations.size(named: name, field: "thumbnail")
+                    }))
         }
         guard let drive = files.first?.file.drive, files.allSatisfy({ $0.file.drive == drive })
         else { throw .invalid("files", "files must have at least one entry, all in one drive") }
@@ -133,11 +135,11 @@ enum DownloadURLOperations {
         let head = found.object?.head ?? latest.head
         let details = head.version == latest.head.version ? latest.details : FileDetails()
         func hash(_ bytes: [UInt8]?) -> JSONValue {
-            wanted.isThumbnail ? .null : bytes.map { .text(Hex.encode($0)) } ?? .null
+            wanted.thumbnail != nil ? .null : bytes.map { .text(Hex.encode($0)) } ?? .null
         }
         let path = self.path(of: found.item.number, head.version, in: drive)
         return Found(
-            path: wanted.isThumbnail ? "\(path)/thumbnail" : path,
+            path: wanted.thumbnail.map { "\(path)/thumbnail/\($0.name)" } ?? path,
             members: [
                 Member("id", .text(FileDocument.id(found.item.number, in: drive))),
                 Member("version_id", .text(head.version.description)),
@@ -156,7 +158,8 @@ enum DownloadURLOperations {
 
     static func getThumbnail(_ request: FilesRequest) async throws(Refusal) {
         let (file, version) = try self.open(request)
-        try await ThumbnailOperations.send(file, version: version, request)
+        let size = try ThumbnailOperations.size(named: request.captures[2], field: "size")
+        try await ThumbnailOperations.send(file, size, version: version, request)
     }
 
     /// Returns what the request's URL names, and lets caches serve that URL again.

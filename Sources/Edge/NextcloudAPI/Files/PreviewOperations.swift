@@ -5,7 +5,7 @@ import HTTPSyntax
 import ObjectAccess
 import WebDAV
 
-/// Serves thumbnails to the mobile apps. The requested size is ignored.
+/// Serves thumbnails to the mobile apps. They get the smallest size that covers `x` and `y`.
 enum PreviewOperations {
     static let path = "/index.php/core/preview"
     private static let paths = [Self.path, Self.path + ".png"]
@@ -18,9 +18,12 @@ enum PreviewOperations {
         let form = try await RequestParameters(request.exchange)
         let (path, drive) = try await self.file(form, request)
         let (subject, exchange) = (request.subject, request.exchange)
+        let pixels = ["x", "y"].compactMap { form[$0].flatMap { Int($0) } }.max() ?? 0
+        let size = ThumbnailSize.allCases.first { $0.pixels >= pixels } ?? .large
         let thumbnail = try await mappingErrors { () throws(DriveError) in
             try await request.drives.thumbnail(
-                of: path, in: drive, for: subject, on: exchange.loop, deadline: exchange.deadline)
+                of: path, size: size, in: drive, for: subject, on: exchange.loop,
+                deadline: exchange.deadline)
         }
         guard let thumbnail else {
             throw DAVProblem(.notFound, "No preview is available for this file")

@@ -3,6 +3,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 import WebDAV
 

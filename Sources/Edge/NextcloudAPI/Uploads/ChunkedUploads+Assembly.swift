@@ -55,6 +55,7 @@ extension ChunkedUploads {
         let place = try await mappingErrors { () throws(DriveError) in
             try await self.request.drives.change(put, deadline: deadline)
         }
+        self.request.drives.objects.newFiles.add(place.item, in: self.drive)
         await FileMethods.respond(
             place, in: self.drive, isNew: target.place == nil, self.request)
     }

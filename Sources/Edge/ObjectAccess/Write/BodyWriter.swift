@@ -76,10 +76,22 @@ package struct BodyWriter: Sendable {
             commitDeadline: max(deadline, self.callDeadline))
     }
 
+    /// Stores each array as a chunk of its own. As with a body, a command must then reference them.
+    package func write(
+        chunks: [[UInt8]], in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> ObjectContent {
+        var stored: [StoredChunk] = []
+        for plain in chunks {
+            stored.append(
+                try await self.store(plain: plain, nil, in: bucket, on: loop, deadline: deadline))
+        }
+        return ObjectContent(stored, sealedFor: bucket.bucket.version)
+    }
+
     /// Seals at most `CatalogLimits.inlineBytes` for storage in a metadata row.
     ///
     /// - Throws: `AccessError` if no chunk name can be allocated.
-    package func sealInline(
+    func sealInline(
         _ bytes: [UInt8], for bucket: OpenBucket
     ) throws(AccessError) -> ObjectContent {
         let name = try self.makeChunkName()
@@ -150,6 +162,14 @@ package struct BodyWriter: Sendable {
         let plain = try await self.chunkReader.read(
             request, in: slot, on: loop, deadline: deadline
         ).plain
+        return try await self.store(
+            plain: plain, chunk.fingerprint, in: bucket, on: loop, deadline: deadline)
+    }
+
+    private func store(
+        plain: [UInt8], _ fingerprint: ChunkFingerprint?, in bucket: OpenBucket,
+        on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> StoredChunk {
         let name = try self.makeChunkName()
         let (key, isCompressing) = (bucket.key, self.settings.isCompressing)
         let sealed = await self.environment.blocking(.compute) {
@@ -157,7 +177,7 @@ package struct BodyWriter: Sendable {
             return draft.seal(name, bucketKey: key, isCompressing: isCompressing)
         }
         return try await self.store(
-            sealed, chunk.fingerprint, in: slot, on: loop, deadline: deadline)
+            sealed, fingerprint, in: bucket.bucket.name.slot, on: loop, deadline: deadline)
     }
 
     // MARK: Chunks

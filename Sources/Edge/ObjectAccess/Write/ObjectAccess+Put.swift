@@ -131,6 +131,7 @@ extension ObjectAccess {
                 command, referencing: upload, on: loop, deadline: body.commitDeadline
             ) { (outcome) throws(AccessError) in try paths.place(storedBy: outcome) }
         }
+        self.newFiles.add(place.item, in: bucket.bucket.name)
         let head = try await paths.head(of: place, named: key, deadline: body.commitDeadline)
         return (head.version, head.modified)
     }

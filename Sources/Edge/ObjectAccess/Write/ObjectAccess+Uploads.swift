@@ -257,6 +257,7 @@ extension ObjectAccess {
             file, content, to: try paths.place(for: key), complete.precondition)
         let place = try paths.place(
             storedBy: try await self.metadata.submit(put, deadline: deadline))
+        self.newFiles.add(place.item, in: complete.upload.bucket)
         let head = try await paths.head(of: place, named: key, deadline: deadline)
         self.counters.writes.uploadsCompleted.add()
         return CompletedObject(

@@ -78,9 +78,9 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
     /// Simulates sandboxed work: it returns a suffix of its input, and fails one time in 16.
     package func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult {
         let isKilled = self.randomBytes(1)[0] < 16
-        return await self.blocking(.compute) {
-            isKilled ? .unavailable : .done(work.input.suffix(work.outputLimitBytes))
-        }
+        // An empty record, and ever longer ends of the input.
+        let records = [0, 100, 1_000, 10_000].map { Array(work.input.suffix($0)) }
+        return await self.blocking(.compute) { isKilled ? .unavailable : .done(records: records) }
     }
 
     package func connect(

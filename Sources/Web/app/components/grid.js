@@ -8,7 +8,7 @@ import {VirtualList} from "./virtual-list.js";
  * Options:
  * - `label`: the accessible name
  * - `columns`: `{key, title, cell(item), sorts}`; the first one is the item's name
- * - `preview(item)`: the icon or thumbnail before the name
+ * - `preview(item, size)`: the icon or thumbnail before the name
  * - `onMenu(files, anchor)`, `onSelect(items)`, `onSort(key)`
  * - `onKey(event, items)`: keys that the grid doesn't handle
  * - `decorate(row, item)`: adds drag and drop
@@ -111,7 +111,7 @@ export class Grid {
 
     #createRow(item) {
         const [name, ...others] = this.#options.columns;
-        const preview = this.#options.preview(item);
+        const preview = this.#options.preview(item, isTile ? "medium" : "small");
         const isTile = this.element.classList.contains("tiles");
         const row = element("div", {role: "row", class: "row", id: rowID(item)},
             element("div", {role: "gridcell", class: `cell ${name.key}`},

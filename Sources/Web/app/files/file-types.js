@@ -35,11 +35,12 @@ export function iconOf(file) {
     return kindOf(file)?.icon ?? "file";
 }
 
-/** Whether the server can generate a thumbnail. */
+/** Whether the server may be able to generate a thumbnail. */
 export function hasThumbnail(file) {
-    return file.kind === "file" && Number(file.size) > 0 && Number(file.size) <= 64 << 20
-        && (/^image\/(png|jpeg|gif|webp|avif|hei[cf])$/.test(file.mime_type?.split(";")[0])
-            || /\.hei[cf]$/i.test(file.name));
+    const type = file.mime_type?.split(";")[0];
+    if (file.kind !== "file" || Number(file.size) === 0) return false;
+    return /^video\/(mp4|quicktime|webm|x-matroska|x-msvideo)$/.test(type)
+        || Number(file.size) <= 128 << 20 && /^image\/(png|jpeg|gif|webp|tiff|avif|hei[cf])$|^application\/pdf$/.test(type);
 }
 
 /** "image", "video", "audio", "pdf", "markdown" or "text", or null if the file has no preview. */

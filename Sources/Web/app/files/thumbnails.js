@@ -13,27 +13,34 @@ const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopP
 const maxLoadsFromCacheNode = 32;
 /** Skips rows that the user scrolls past. */
 const debounceMilliseconds = 120;
+/** An image doesn't tell its status. One that fails this slowly was waiting for a busy edge. */
+const busyMilliseconds = 5000;
+const maxRetries = 5;
 
-/** Queued thumbnails: `{placeholder, file, path, signed}`, the last a promise of the URL at the cache node. */
+/** Queued thumbnails: `{placeholder, file, size, signed, retries}`, the last a promise of the URL at the cache node. */
 let waiting = [];
 let running = 0;
 let timer = null;
 /** For each URL at an edge that was tried: the URL from which the image loaded, or null if it failed. */
 const known = new Map();
 
+/** Returns the path of a thumbnail at an edge. The size is "small", "medium" or "large". */
+export function thumbnailPath(file, size) {
+    return `/v1/files/${file.id}/thumbnail${queryString({size, version_id: file.version_id})}`;
+}
+
 /** Returns a file's icon, which its thumbnail replaces once loaded. */
-export function thumbnailOf(file) {
+export function thumbnailOf(file, size = "small") {
     if (!hasThumbnail(file)) return icon(iconOf(file));
-    const path = `/v1/files/${file.id}/thumbnail${queryString({version_id: file.version_id})}`;
-    const url = edgeURL(path);
+    const url = edgeURL(thumbnailPath(file, size));
     const placeholder = () => element("span", {class: "thumbnail"}, icon(iconOf(file)));
-    if (!known.has(url)) return wait({placeholder: placeholder(), file, path});
+    if (!known.has(url)) return wait({placeholder: placeholder(), file, size, retries: 0});
     if (!known.get(url)) return placeholder();
     const image = createImage(known.get(url), url);
     // The signed URL has expired, or the cache node has failed.
     image.onerror = () => {
         known.delete(url);
-        image.replaceWith(thumbnailOf(file));
+        image.replaceWith(thumbnailOf(file, size));
     };
     return image;
 }
@@ -60,7 +67,7 @@ function sign() {
     const unsigned = waiting.filter(({placeholder, signed}) => placeholder.isConnected && !signed);
     for (const drive of new Set(unsigned.map(({file}) => driveOf(file)))) {
         const entries = unsigned.filter(({file}) => driveOf(file) === drive);
-        const batch = signForCacheNode(entries.map(({file: {id, version_id}}) => ({id, version_id, thumbnail: true})));
+        const batch = signForCacheNode(entries.map(({file: {id, version_id}, size}) => ({id, version_id, thumbnail: size})));
         entries.forEach((entry, index) => { entry.signed = batch.then(urls => urls[index]?.url); });
     }
 }
@@ -77,10 +84,11 @@ function start() {
 async function load(entry) {
     running += 1;
     const {origin, abandoned} = currentEdge();
-    const url = origin + entry.path;
+    const url = origin + thumbnailPath(entry.file, entry.size);
     const signed = await entry.signed;
     const isCached = Boolean(signed) && hasCacheNode();
     let image = isCached ? await decode(createImage(signed, url), stallMilliseconds) : null;
+    const began = performance.now();
     if (!image) {
         image = await decode(createImage(url, url));
         // Otherwise the file may just have no thumbnail.
@@ -88,6 +96,7 @@ async function load(entry) {
     }
     known.set(url, image?.getAttribute("src") ?? null);
     if (image) entry.placeholder.replaceWith(image);
+    else if (performance.now() - began > busyMilliseconds && entry.retries++ < maxRetries) wait(entry);
     // The edge may be down. Retry after a failover.
     else if (abandoned.aborted) wait(entry);
     else abandoned.addEventListener("abort", () => wait(entry));

@@ -1,0 +1,59 @@
+#define _GNU_SOURCE
+#include "Video.h"
+#include "Sandbox.h"
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/// The status of a child that could not become ffmpeg. The dynamic loader uses it too.
+static const int not_started = 127;
+
+static char *const command[] = {
+    "ffmpeg", "-nostdin", "-loglevel", "quiet", "-threads", "1", "-filter_threads", "1",
+    // Playlists and other formats that refer to more files or to URLs are not among these.
+    "-format_whitelist", "mov,matroska,avi", "-protocol_whitelist", "file",
+    // A pipe would not do, since the index of an MP4 file is often at its end.
+    "-i", "/proc/self/fd/0",
+    "-map", "0:V:0", "-frames:v", "1", "-threads", "1",
+    // Makes the pixels square.
+    "-vf", "scale=iw*sar:ih", "-c:v", "mjpeg", "-q:v", "2", "-f", "image2pipe", "pipe:1",
+    "-map_metadata", "0", "-f", "ffmetadata", "pipe:2", NULL,
+};
+
+struct bytes map_file(int file) {
+    off_t size = lseek(file, 0, SEEK_END);
+    void *start = size > 0 ? mmap(NULL, (size_t)size, PROT_READ, MAP_PRIVATE, file, 0) : MAP_FAILED;
+    return start == MAP_FAILED ? (struct bytes){"", 0} : (struct bytes){start, (size_t)size};
+}
+
+/// Returns a sparse file of `size` bytes that begins and ends with the halves of `input`, or -1.
+static int sparse_file(struct bytes input, int64_t size) {
+    ssize_t head = (ssize_t)input.count / 2, tail = (ssize_t)input.count - head;
+    int file = memfd_create("video", MFD_CLOEXEC);
+    bool is_written = file >= 0 && pwrite(file, input.start, (size_t)head, 0) == head
+        && pwrite(file, (const char *)input.start + head, (size_t)tail, size - tail) == tail;
+    return is_written ? file : -1;
+}
+
+enum status extract_frame(struct bytes *input, int64_t size, struct bytes *tags) {
+    int video = sparse_file(*input, size);
+    int frame = memfd_create("frame", MFD_CLOEXEC), text = memfd_create("tags", MFD_CLOEXEC);
+    pid_t child = video < 0 || frame < 0 || text < 0 ? -1 : fork();
+    if (child < 0) return FAILED;
+    if (child == 0) {
+        if (dup2(video, STDIN_FILENO) >= 0 && dup2(frame, STDOUT_FILENO) >= 0
+            && dup2(text, STDERR_FILENO) >= 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0
+            && enter_sandbox(RUN_FFMPEG))
+            execve(FFMPEG_PATH, command, (char *[]){NULL});
+        _exit(not_started);
+    }
+    int status;
+    if (waitpid(child, &status, 0) != child) return FAILED;
+    if (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL) return FAILED;
+    if (WIFEXITED(status) && WEXITSTATUS(status) == not_started) return UNSUPPORTED;
+    *input = map_file(frame);
+    *tags = map_file(text);
+    return DONE;
+}

@@ -1,0 +1,100 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+import Synchronization
+
+/// Decodes files to thumbnails in sandboxed child processes (`CThumbnail`).
+final class ThumbnailDecoder: Sendable {
+    /// The kinds of file that need different tools. Raw values are the process's argument.
+    private enum Format: String {
+        case image, heif, pdf, video
+    }
+
+    enum Result {
+        /// The images in the order of `ThumbnailSize`, or none if the file is damaged.
+        case decoded([[UInt8]], taken: Timestamp?)
+        /// The file is too large, of another format, or needs a tool that this edge lacks.
+        case skipped
+    }
+
+    /// Larger images and PDFs have no thumbnails.
+    private static let maxFileBytes: UInt64 = 128 << 20
+    /// How much is read at each end of a video. Its first frame and its index are there.
+    private static let videoEndBytes: UInt64 = 12 << 20
+    private static let outputBytes = 4 << 20
+    private static let timeout: Duration = .seconds(90)
+    /// How long a format is skipped once its tool was found missing.
+    private static let missingToolLifetime: Duration = .seconds(300)
+    /// Dates outside 1900 to 2100 come from broken clocks.
+    private static let plausibleSeconds: Range<Int64> = -2_208_988_800..<4_102_444_800
+
+    /// Magic numbers, since a file's extension may be wrong. The first match counts.
+    private static let signatures: [(offset: Int, bytes: [UInt8], format: Format)] = [
+        (0, "\u{ff}\u{d8}\u{ff}", .image), (0, "\u{89}PNG", .image), (0, "GIF8", .image),
+        (8, "WEBP", .image), (0, "II*\0", .image), (0, "MM\0*", .image), (0, "%PDF", .pdf),
+        (4, "ftyphe", .heif), (4, "ftypmif1", .heif), (4, "ftypmsf1", .heif),
+        (4, "ftypavi", .heif), (4, "ftyp", .video), (4, "moov", .video), (4, "wide", .video),
+        (0, "\u{1a}E\u{df}\u{a3}", .video), (8, "AVI ", .video),
+    ].map { (offset: Int, text: String, format: Format) in
+        (offset, text.unicodeScalars.map { UInt8($0.value) }, format)
+    }
+
+    /// The processes that may run at a time. A caller of `decode` holds one.
+    let slots = ByteBudget(limitBytes: 2)
+    private let environment: any Environment
+    private let skippedUntil = Mutex<[Format: Instant]>([:])
+
+    init(_ environment: any Environment) { self.environment = environment }
+
+    /// Reads a file and decodes it.
+    ///
+    /// - Throws: The reader's errors, or `.unavailable` if the process fails or times out.
+    func decode(_ reader: ObjectReader) async throws(AccessError) -> Result {
+        reader.mayStore = false
+        let (size, end) = (reader.head.size, Self.videoEndBytes)
+        var bytes = try await Self.read(0..<16, from: reader)
+        let format = Self.signatures.first { bytes.dropFirst($0.offset).starts(with: $0.bytes) }?
+            .format
+        guard let format, format == .video || size <= Self.maxFileBytes,
+            self.skippedUntil.withLock({ $0[format] }).map({ $0 < self.environment.now }) ?? true
+        else { return .skipped }
+        let hasGap = format == .video && size > 2 * end
+        bytes = try await Self.read(0..<(hasGap ? end : size), from: reader)
+        if hasGap { bytes += try await Self.read(size - end..<size, from: reader) }
+        let work = IsolatedWork(
+            ["thumbnail", format.rawValue, "\(size)"], on: bytes, outputLimitBytes: Self.outputBytes
+        )
+        switch await self.environment.isolate(work, by: self.environment.now + Self.timeout) {
+        case .done(let records): return Self.parse(records)
+        case .invalidInput: return .decoded([], taken: nil)
+        case .unavailable: throw .unavailable("can't generate a thumbnail right now")
+        case .unsupported:
+            let until = self.environment.now + Self.missingToolLifetime
+            self.skippedUntil.withLock { $0[format] = until }
+            return .skipped
+        }
+    }
+
+    private static func read(
+        _ range: Range<UInt64>, from reader: ObjectReader
+    ) async throws(AccessError) -> [UInt8] {
+        reader.restrict(to: range)
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(Int(reader.remainingBytes))
+        while let next = try await reader.next() { bytes += next }
+        return bytes
+    }
+
+    /// Validates the output of the process, which the file may have taken over.
+    private static func parse(_ records: [[UInt8]]) -> Result {
+        let images = Array(records.dropFirst())
+        guard let date = records.first, images.count <= ThumbnailSize.allCases.count,
+            !images.contains(where: \.isEmpty)
+        else { return .decoded([], taken: nil) }
+        let taken = Int64(String(decoding: date, as: UTF8.self)).flatMap {
+            Self.plausibleSeconds.contains($0) ? Timestamp(milliseconds: $0 * 1_000) : nil
+        }
+        return .decoded(images, taken: taken)
+    }
+}
