@@ -26,7 +26,7 @@
 
 #define COUNT(array) (sizeof array / sizeof array[0])
 
-/// Enough for a progressive JPEG or a HEIC file of 200 megapixels.
+/// Enough for a progressive JPEG of 200 megapixels.
 static const rlim_t memory_bytes = 1536 << 20;
 static const rlim_t processor_seconds = 30;
 /// ffmpeg writes its frame to a file in memory.

@@ -29,12 +29,15 @@ package final class DriveAccess: Sendable {
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
 
-    package init(_ objects: ObjectAccess, registry: MetricsRegistry = MetricsRegistry()) {
+    package init(
+        _ objects: ObjectAccess, registry: MetricsRegistry = MetricsRegistry(),
+        logger: Logger = .silent
+    ) {
         self.objects = objects
         self.passwords = PasswordHashing(objects.environment)
         self.linkPasswords = LinkPasswords(self.passwords, objects)
         self.reads = ReadAudit(objects, registry: registry)
-        self.thumbnails = ThumbnailDecoder(objects.environment)
+        self.thumbnails = ThumbnailDecoder(objects.environment, logger: logger)
         self.shared = nil
     }
 

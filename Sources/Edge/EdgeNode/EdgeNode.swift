@@ -62,7 +62,7 @@ package final class EdgeNode: Sendable {
     ) {
         self.logger = logger
         self.health = HealthEndpoints(cluster)
-        let drives = DriveAccess(access, registry: registry)
+        let drives = DriveAccess(access, registry: registry, logger: logger)
         self.drives = drives
         self.cluster = cluster
         self.failures = FailedSignIns(

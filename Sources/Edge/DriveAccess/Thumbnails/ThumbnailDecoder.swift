@@ -3,6 +3,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import Synchronization
+import Telemetry
 
 /// Decodes files to thumbnails in sandboxed child processes (`CThumbnail`).
 final class ThumbnailDecoder: Sendable {
@@ -43,9 +44,13 @@ final class ThumbnailDecoder: Sendable {
     /// The processes that may run at a time. A caller of `decode` holds one.
     let slots = ByteBudget(limitBytes: 2)
     private let environment: any Environment
+    private let logger: Logger
     private let skippedUntil = Mutex<[Format: Instant]>([:])
 
-    init(_ environment: any Environment) { self.environment = environment }
+    init(_ environment: any Environment, logger: Logger) {
+        self.environment = environment
+        self.logger = logger
+    }
 
     /// Reads a file and decodes it.
     ///
@@ -70,6 +75,9 @@ final class ThumbnailDecoder: Sendable {
         case .invalidInput: return .decoded([], taken: nil)
         case .unavailable: throw .unavailable("can't generate a thumbnail right now")
         case .unsupported:
+            self.logger.info(
+                "no thumbnails for this format; libvips42, ffmpeg or Landlock is missing",
+                ["format": format.rawValue])
             let until = self.environment.now + Self.missingToolLifetime
             self.skippedUntil.withLock { $0[format] = until }
             return .skipped
