@@ -6,13 +6,14 @@ import {decodeText} from "../../Sources/Web/app/files/text-encoding.js";
 
 for (const [name, type, icon, viewer] of [
     ["a.png", "image/png", "image", "image"],
-    ["a.tif", "image/tiff", "image", null],
+    ["a.tif", "image/tiff", "image", "image"],
     ["a.html", "text/html; charset=utf-8", "text", "text"],
     ["a.MD", "text/plain", "text", "markdown"],
     ["a.pdf", "application/pdf", "document", "pdf"],
     ["a.swift", "application/octet-stream", "text", "text"],
     ["LICENSE", "application/octet-stream", "file", "text"],
-    ["a.bin", "application/octet-stream", "file", null],
+    ["a.bin", "application/octet-stream", "file", "text"],
+    ["a.tex", "application/x-tex", "file", "text"],
     ["a.zip", "application/zip", "archive", null],
 ]) {
     test(`${name} has the ${icon} icon and ${viewer ? `the ${viewer}` : "no"} viewer`, () => {

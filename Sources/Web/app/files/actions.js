@@ -37,6 +37,10 @@ export class FileActions {
         this.#feed = feed;
     }
 
+    get feed() {
+        return this.#feed;
+    }
+
     async createFolder(parent) {
         return promptForName({
             title: "New folder", label: "Name", name: "New folder", action: "Create",
@@ -60,6 +64,7 @@ export class FileActions {
         }
     }
 
+    /** @returns whether anything was deleted */
     async remove(files) {
         // "9" sorts after every timestamp. It is a placeholder until the real times are known.
         const deletion = {drive: drive.driveOf(files[0]), since: "9", until: "9"};
@@ -80,11 +85,12 @@ export class FileActions {
             return true;
         }, maxPendingChanges);
         deletion.until = last;
-        if (removed.length === 0) return;
+        if (removed.length === 0) return false;
         toast(`Moved ${format.items(removed)} to trash`, {
             action: {text: "Undo", run: () => this.restore(removed)},
             isPersistent: removed.length > persistentThreshold,
         });
+        return true;
     }
 
     /** Restores files from the trash, renaming those whose names are taken. */

@@ -1,38 +1,37 @@
 // Maps a file's media type to its icon and its viewer.
 
 const kinds = [
-    {icon: "image", isShown: /^image\/(png|jpeg|gif|webp|avif|svg\+xml|bmp|vnd\.microsoft\.icon)$/, has: /^image\//},
-    {icon: "video", isShown: /^video\/(mp4|webm|ogg|quicktime)$/, has: /^video\//},
-    {icon: "audio", isShown: /^audio\//, has: /^audio\//},
-    {icon: "document", viewer: "pdf", isShown: /./, has: /^application\/pdf$/},
-    {icon: "text", viewer: "markdown", isShown: /./, has: /^text\/markdown$/},
-    {icon: "text", isShown: /./,
+    {icon: "image", viewer: "image", has: /^image\//},
+    {icon: "video", viewer: "video", has: /^video\//},
+    {icon: "audio", viewer: "audio", has: /^audio\//},
+    {icon: "document", viewer: "pdf", has: /^application\/pdf$/},
+    {icon: "text", viewer: "markdown", has: /^text\/markdown$/},
+    {icon: "text", viewer: "text",
         has: /^text\/|^application\/(json|xml|javascript|x-sh|yaml|toml|sql|x-yaml)$|[+](json|xml)$/},
-    {icon: "archive", has: /zip|x-tar|compressed|x-7z|x-rar|x-bzip|x-xz|zstd/},
-    {icon: "table", has: /spreadsheet|ms-excel/},
-    {icon: "document", has: /pdf|msword|officedocument|opendocument|rtf|epub/},
+    {icon: "archive", viewer: null, has: /zip|x-tar|compressed|x-7z|x-rar|x-bzip|x-xz|zstd/},
+    {icon: "table", viewer: null, has: /spreadsheet|ms-excel/},
+    {icon: "document", viewer: null, has: /pdf|msword|ms-powerpoint|officedocument|opendocument|rtf|epub/},
+    // Any other file may be text. The viewer checks its content.
+    {icon: "file", viewer: "text", has: /^/},
 ];
-
-/** Files such as LICENSE and .gitignore are usually text. The viewer checks their content. */
-const kindWithoutExtension = {icon: "file", viewer: "text", isShown: /./};
-const kindOfText = kinds.find(({has}) => has.test("text/plain"));
 
 /** Extensions of text files that have no registered media type. */
 const textNames = /\.(log|ini|conf|cfg|toml|ya?ml|swift|py|rs|go|c|h|cpp|ts|sh|sql|env|diff|patch)$/i;
 
-function kindOf(file) {
+function typeOf(file) {
     const type = (file.mime_type ?? "").split(";")[0];
-    if (/\.(md|markdown)$/i.test(file.name)) return kinds.find(({viewer}) => viewer === "markdown");
-    if (type === "application/octet-stream") {
-        if (textNames.test(file.name)) return kindOfText;
-        if (/^\.?[^.]+$/.test(file.name)) return kindWithoutExtension;
-    }
+    if (/\.(md|markdown)$/i.test(file.name)) return "text/markdown";
+    return type === "application/octet-stream" && textNames.test(file.name) ? "text/plain" : type;
+}
+
+function kindOf(file) {
+    const type = typeOf(file);
     return kinds.find(kind => kind.has.test(type));
 }
 
 export function iconOf(file) {
     if (file.kind === "folder") return "folder";
-    return kindOf(file)?.icon ?? "file";
+    return kindOf(file).icon;
 }
 
 /** Whether the server may be able to generate a thumbnail. */
@@ -45,7 +44,10 @@ export function hasThumbnail(file) {
 
 /** "image", "video", "audio", "pdf", "markdown" or "text", or null if the file has no preview. */
 export function viewerOf(file) {
-    if (file.kind !== "file") return null;
-    const kind = kindOf(file);
-    return kind?.isShown?.test(file.mime_type.split(";")[0]) ? kind.viewer ?? kind.icon : null;
+    return file.kind === "file" ? kindOf(file).viewer : null;
+}
+
+/** Whether all browsers can decode an image. Others, such as HEIC, are shown by their thumbnails. */
+export function browserShowsImage(file) {
+    return /^image\/(png|jpeg|gif|webp|avif|svg\+xml|bmp|vnd\.microsoft\.icon)$/.test(typeOf(file));
 }

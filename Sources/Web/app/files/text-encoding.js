@@ -1,5 +1,8 @@
 // Detects the encoding of a text file.
 
+/** The most that the viewer shows, and that the editor opens. */
+export const maxTextBytes = 1_000_000;
+
 const byteOrderMarks = [["utf-8", [0xef, 0xbb, 0xbf]], ["utf-16le", [0xff, 0xfe]], ["utf-16be", [0xfe, 0xff]]];
 
 /** Returns the text without a truncated last character, or null for binary content. */

@@ -7,8 +7,8 @@ import {button, element, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {canEdit, canShare} from "../core/roles.js";
 import {downloadAttributes} from "./downloads.js";
+import {DriveViewer} from "./drive-viewer.js";
 import {viewerOf} from "./file-types.js";
-import {Viewer} from "./viewer.js";
 
 export async function showVersions(file, feed) {
     let versions;
@@ -45,7 +45,7 @@ export async function showVersions(file, feed) {
     };
     const latest = createRow(file.updated_at, file.uploaded_by, file.size,
         element("span", {class: "tag"}, "Current"));
-    const viewer = new Viewer({onShow: () => {}, onClose: () => viewer.hide()});
+    const viewer = new DriveViewer({onShow: () => {}, onClose: () => viewer.hide()});
     const older = versions.map(version => createRow(version.uploaded_at, version.uploaded_by, version.size,
         openButton(file, version, viewer),
         canEdit(file) && button("Restore", () => restore(version), {icon: "restore",

@@ -1,190 +1,236 @@
-// The full-screen viewer for images, video, audio, PDF, Markdown and text.
+// The full-screen viewer for images, video, audio, PDF, Markdown and text. The pages of shared links use it too, so it
+// reaches files only through a source.
 
-import {readCached, suitsCacheNode} from "../api/cached-content.js";
-import {contentURL, readContent} from "../api/client.js";
-import {checkEdge, currentEdge, edgeURL} from "../api/edges.js";
-import {queryString} from "../api/queries.js";
+import {onSwipe} from "../components/swipe.js";
 import {element, icon, iconButton, visible} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {linkToPath} from "../core/route.js";
-import {downloadAttributes} from "./downloads.js";
-import {viewerOf} from "./file-types.js";
+import {browserShowsImage, hasThumbnail, viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
-import {decodeText} from "./text-encoding.js";
+import {decodeText, maxTextBytes} from "./text-encoding.js";
 
-const maxTextBytes = 1_000_000;
 /** Browsers take seconds to lay out much more. */
 const maxTextLines = 20_000;
 /** The whole PDF is held in memory. */
 const maxPDFBytes = 200_000_000;
+/** A smaller image arrives as quickly as its thumbnail would. */
+const minBytesForThumbnail = 256 << 10;
+/** The original replaces the thumbnail, for zooming and animation, unless the user has moved on by then. */
+const originalDelayMilliseconds = 1_000;
 
-/** Options: `onShow(file)`, called when the user steps to another file, and `onClose()`. */
+/**
+ * Options:
+ * - `source`: `contentURL(file)`, `thumbnailURL(file)`, `downloadAttributes(file)`, and `markdownURLs` for
+ *   `renderMarkdown`. Optionally `read(file, {signal, headers})` instead of fetching `contentURL`; `readCached(file,
+ *   {signal})`, which may return a blob from elsewhere; and `failOver(url)`, which returns whether to try again.
+ * - `actions(file, {isEditable})`, optional: buttons as `{text, icon, run}`.
+ * - `onShow(file)`, called when the user steps to another file, and `onClose()`.
+ */
 export class Viewer {
     #options;
+    #source;
     #dialog;
-    #title = element("h2");
+    #title = element("h2", {"aria-live": "polite"});
     #detail = element("span", {class: "detail"});
-    #download;
+    #actions = element("div", {class: "actions"});
     #stage = element("div", {class: "stage"});
-    #previous;
-    #next;
+    #previous = iconButton("chevron-left", "Previous", () => this.#step(-1), {class: "icon-button previous"});
+    #next = iconButton("chevron-right", "Next", () => this.#step(1), {class: "icon-button next"});
     #file = null;
     #files = [];
-    /** The object URL of the current PDF or image. */
-    #blobURL = null;
-    /** Cancels the current file's download from the cache node. */
+    /** Aborted when the current file is no longer shown. */
     #loading = new AbortController();
 
     constructor(options) {
         this.#options = options;
-        this.#download = element("a", {class: "icon-button", "aria-label": "Download", title: "Download"},
-            icon("download"));
-        this.#previous = iconButton("chevron-left", "Previous", () => this.#step(-1),
-            {class: "icon-button previous"});
-        this.#next = iconButton("chevron-right", "Next", () => this.#step(1), {class: "icon-button next"});
+        this.#source = options.source;
         this.#dialog = element("dialog", {
             class: "viewer", "aria-label": "Viewer", onkeydown: event => this.#handleKey(event),
             oncancel: event => {
                 event.preventDefault();
-                this.#options.onClose();
+                options.onClose();
             },
         },
-        element("header", {}, iconButton("close", "Close", () => this.#options.onClose()),
-            this.#title, this.#detail, this.#download),
+        element("header", {}, iconButton("close", "Close", () => options.onClose()),
+            this.#title, this.#detail, this.#actions),
         this.#stage, this.#previous, this.#next);
+        onSwipe(this.#stage, step => this.#step(step));
     }
 
     get isOpen() {
         return this.#dialog.open;
     }
 
-    /**
-     * @param file has `isOlder` if it is a previous version
-     * @param files the files that the arrow keys step through
-     */
-    show(file, files) {
+    /** @param files the files that arrow keys and swipes step through */
+    show(file, files = this.#files) {
+        const isShown = this.isOpen && file.id === this.#file.id && file.version_id === this.#file.version_id;
         this.#file = file;
         this.#files = files;
         this.#title.textContent = visible(file.name);
         this.#detail.textContent = format.size(file.size);
-        Object.assign(this.#download, downloadAttributes(file));
-        const at = this.#index;
-        this.#previous.hidden = at <= 0;
-        this.#next.hidden = at >= files.length - 1;
-        this.#releaseContent();
-        this.#stage.replaceChildren(this.#createContent(file));
-        if (this.isOpen) return;
-        document.body.append(this.#dialog);
-        this.#dialog.showModal();
+        this.#previous.hidden = !this.#neighbor(-1);
+        this.#next.hidden = !this.#neighbor(1);
+        if (!this.isOpen) {
+            document.body.append(this.#dialog);
+            this.#dialog.showModal();
+        }
+        if (!isShown) this.#load(file);
+        // The control that had the focus may be gone, and keys must still reach the dialog.
+        if ([document.body, this.#previous.hidden && this.#previous, this.#next.hidden && this.#next]
+            .includes(document.activeElement)) this.#dialog.querySelector("button").focus();
     }
 
     hide() {
-        if (!this.isOpen) return;
-        this.#releaseContent();
+        this.#loading.abort();
         this.#stage.replaceChildren();
         this.#dialog.close();
         this.#dialog.remove();
     }
 
-    #releaseContent() {
-        this.#loading.abort();
-        this.#loading = new AbortController();
-        if (this.#blobURL) URL.revokeObjectURL(this.#blobURL);
-        this.#blobURL = null;
+    /** Moves on from a file that was deleted. */
+    leave(file) {
+        if (!this.isOpen || file.id !== this.#file.id) return;
+        const other = this.#neighbor(1) ?? this.#neighbor(-1);
+        if (other) this.#options.onShow(other);
+        else this.#options.onClose();
     }
 
-    get #index() {
-        return this.#files.findIndex(({id}) => id === this.#file.id);
+    #neighbor(step) {
+        const index = this.#files.findIndex(({id}) => id === this.#file.id);
+        return index < 0 ? undefined : this.#files[index + step];
     }
 
     #step(step) {
-        const file = this.#files[this.#index + step];
+        const file = this.#neighbor(step);
         if (file) this.#options.onShow(file);
     }
 
     #handleKey(event) {
-        const isPlaying = event.target.closest("video, audio") !== null;
         const step = {ArrowLeft: -1, ArrowRight: 1}[event.key];
-        if (!step || isPlaying) return;
+        const isPlain = !(event.altKey || event.ctrlKey || event.metaKey || event.shiftKey);
+        if (!step || !isPlain || event.target.closest("video, audio")) return;
         event.preventDefault();
         this.#step(step);
     }
 
-    #createContent(file) {
-        // The version in the URL bypasses the browser's cache after a change.
-        const path = contentURL(file.path)
-            + queryString({[file.isOlder ? "version_id" : "version"]: file.version_id});
-        const edge = currentEdge();
-        const url = edge.origin + path;
-        const onerror = async ({target}) => {
-            const hasFailedOver = await checkEdge(edge);
-            if (!target.isConnected) return;
-            const other = hasFailedOver ? this.#createContent(file) : noPreview();
-            // Resume playback at the same position.
-            if (hasFailedOver && target.currentTime) other.currentTime = target.currentTime;
-            this.#stage.replaceChildren(other);
-        };
-        switch (viewerOf(file)) {
-        case "image":
-            return this.#createImage(url, file, onerror);
-        case "video":
-            return element("video", {src: url, controls: true, autoplay: true, playsinline: true, onerror});
-        case "audio":
-            return element("audio", {src: url, controls: true, autoplay: true, onerror});
-        case "pdf":
-            return this.#createPDF(path, file);
-        case "markdown":
-            return this.#createText(path, file, content => renderMarkdown(content, file.path,
-                {linkURL: linkToPath, imageURL: path => edgeURL(contentURL(path))}));
-        default:
-            return this.#createText(path, file);
+    #showActions(file, {isEditable}) {
+        const focused = this.#actions.contains(document.activeElement) && document.activeElement.title;
+        const download = element("a", {
+            class: "icon-button", "aria-label": "Download", title: "Download", ...this.#source.downloadAttributes(file),
+        }, icon("download"));
+        const others = this.#options.actions?.(file, {isEditable}) ?? [];
+        this.#actions.replaceChildren(...others.map(action => iconButton(action.icon, action.text, action.run)), download);
+        if (focused) ([...this.#actions.children].find(({title}) => title === focused) ?? download).focus();
+    }
+
+    async #load(file) {
+        this.#loading.abort();
+        const {signal} = this.#loading = new AbortController();
+        const put = node => { if (!signal.aborted) this.#stage.replaceChildren(node); };
+        this.#showActions(file, {isEditable: false});
+        put(element("div", {class: "message waiting", role: "status"}, "Loading…"));
+        const kind = viewerOf(file);
+        try {
+            if (kind === "pdf") return put(await this.#createPDF(file, signal));
+            if (kind === "image" && await this.#showImage(file, put, signal)) return;
+            if (kind === "video" || kind === "audio") await this.#play(kind, file, put, signal);
+            // An extension proves nothing: `.ts` is MPEG video or TypeScript.
+            if (!signal.aborted) put(await this.#createText(file, signal));
+        } catch {
+            put(noPreview());
         }
     }
 
-    #createImage(url, file, onerror) {
-        const image = element("img", {alt: file.name, onerror});
+    /** @returns whether an image is shown */
+    async #showImage(file, put, signal) {
+        const thumbnail = suitsThumbnail(file) && await this.#decode(file, () => this.#source.thumbnailURL(file), signal);
+        if (signal.aborted) return true;
+        if (thumbnail) {
+            put(thumbnail);
+            const next = this.#neighbor(1);
+            if (next && suitsThumbnail(next)) new Image().src = this.#source.thumbnailURL(next);
+            await new Promise(resolve => setTimeout(resolve, originalDelayMilliseconds));
+            if (signal.aborted || !browserShowsImage(file)) return true;
+        }
         // Browsers recognize all other image formats without a media type.
-        if (!suitsCacheNode(file) || file.mime_type.startsWith("image/svg")) return Object.assign(image, {src: url});
-        const placeholder = element("div", {class: "message", role: "status"}, "Loading…");
-        readCached(file, {signal: this.#loading.signal}).then(blob => {
-            if (!placeholder.isConnected) return;
-            this.#blobURL = blob && URL.createObjectURL(blob);
-            placeholder.replaceWith(Object.assign(image, {src: this.#blobURL ?? url}));
+        const cached = !file.mime_type.startsWith("image/svg") && await this.#source.readCached?.(file, {signal});
+        if (signal.aborted) return true;
+        const original = await this.#decode(file,
+            () => cached ? objectURL(cached, signal) : this.#source.contentURL(file), signal);
+        if (original) put(original);
+        return Boolean(original || thumbnail);
+    }
+
+    /** Returns the loaded image, or null. */
+    async #decode(file, url, signal) {
+        const image = element("img", {alt: file.name, draggable: "false"});
+        signal.addEventListener("abort", () => image.removeAttribute("src"));
+        do {
+            const isLoaded = await new Promise(resolve =>
+                Object.assign(image, {onload: () => resolve(true), onerror: () => resolve(false), src: url()}));
+            // Decoding first avoids a flash. It fails for huge images, which browsers show nevertheless.
+            if (isLoaded) return image.decode().then(() => image, () => image);
+        } while (!signal.aborted && await this.#source.failOver?.(image.src) && !signal.aborted);
+        return null;
+    }
+
+    /** Plays video or audio, and returns if the browser can't. After a failover it resumes at the same position. */
+    async #play(tag, file, put, signal) {
+        const player = element(tag, {controls: true, autoplay: true, playsinline: true});
+        // Otherwise the download would continue.
+        signal.addEventListener("abort", () => {
+            player.removeAttribute("src");
+            player.load();
         });
-        return placeholder;
+        put(player);
+        do {
+            const {currentTime} = player;
+            await new Promise(onerror => Object.assign(player, {onerror, src: this.#source.contentURL(file), currentTime}));
+        } while (!signal.aborted && await this.#source.failOver?.(player.src) && !signal.aborted);
     }
 
     /** Embeds the browser's PDF viewer. The blob's type is fixed, so the content can't be treated as HTML. */
-    #createPDF(path, file) {
+    async #createPDF(file, signal) {
         if (!navigator.pdfViewerEnabled || Number(file.size) > maxPDFBytes) return noPreview();
-        const placeholder = element("div", {class: "message", role: "status"}, "Loading…");
-        const {signal} = this.#loading;
-        readCached(file, {signal}).then(async cached => {
-            if (signal.aborted) return;
-            const content = cached ?? await readContent(path, response => response.blob());
-            if (!placeholder.isConnected) return;
-            this.#blobURL = URL.createObjectURL(new Blob([content], {type: "application/pdf"}));
-            placeholder.replaceWith(element("iframe", {src: this.#blobURL, title: file.name}));
-        }).catch(() => placeholder.replaceWith(noPreview()));
-        return placeholder;
+        const content = await this.#source.readCached?.(file, {signal}) ?? await this.#read(file, {signal});
+        const src = objectURL(new Blob([content], {type: "application/pdf"}), signal);
+        return element("iframe", {src, title: file.name});
     }
 
-    /** @param render converts the text to an element, unless it is truncated */
-    #createText(path, file, render = null) {
-        const text = element("pre", {tabindex: 0, "aria-label": file.name});
+    async #createText(file, signal) {
         const isComplete = Number(file.size) <= maxTextBytes;
-        const headers = isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`};
-        readContent(path, response => response.arrayBuffer(), headers).then(async bytes => {
-            const content = decodeText(bytes);
-            if (content === null) return text.replaceWith(noPreview());
-            const shown = content.split("\n", maxTextLines).join("\n");
-            const isTruncated = !isComplete || shown.length < content.length;
-            if (render && !isTruncated) return text.replaceWith(await render(content));
-            text.textContent = shown;
-            if (isTruncated) text.append(`\n\n… Preview truncated. Download the file to see all of it.`);
-        }).catch(() => text.replaceWith(noPreview()));
+        const blob = await this.#read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}});
+        const content = decodeText(await blob.arrayBuffer());
+        if (content === null || signal.aborted) return noPreview();
+        if (isComplete) this.#showActions(file, {isEditable: true});
+        const shown = content.split("\n", maxTextLines).join("\n");
+        const isTruncated = !isComplete || shown.length < content.length;
+        if (viewerOf(file) === "markdown" && !isTruncated) {
+            return renderMarkdown(content, file.path, this.#source.markdownURLs);
+        }
+        const text = element("pre", {tabindex: 0, "aria-label": file.name});
+        text.textContent = isTruncated ? `${shown}\n\n… Preview truncated. Download the file to see all of it.` : shown;
         return text;
     }
+
+    async #read(file, options) {
+        if (this.#source.read) return this.#source.read(file, options);
+        const response = await fetch(this.#source.contentURL(file), options);
+        if (!response.ok) throw new Error(`status ${response.status}`);
+        return response.blob();
+    }
+}
+
+function suitsThumbnail(file) {
+    return viewerOf(file) === "image" && hasThumbnail(file)
+        && (Number(file.size) >= minBytesForThumbnail || !browserShowsImage(file));
+}
+
+/** Returns a URL for a blob, which is revoked when the signal aborts. */
+function objectURL(blob, signal) {
+    signal.throwIfAborted();
+    const url = URL.createObjectURL(blob);
+    signal.addEventListener("abort", () => URL.revokeObjectURL(url));
+    return url;
 }
 
 function noPreview() {

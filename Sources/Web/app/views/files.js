@@ -13,6 +13,7 @@ import {FileActions} from "../files/actions.js";
 import {Breadcrumbs} from "../files/breadcrumbs.js";
 import {readFiles, writeFiles} from "../files/clipboard.js";
 import {DragAndDrop} from "../files/drag-and-drop.js";
+import {DriveViewer} from "../files/drive-viewer.js";
 import {FileList} from "../files/file-list.js";
 import {viewerOf} from "../files/file-types.js";
 import {FolderFeed} from "../files/folder-feed.js";
@@ -20,7 +21,6 @@ import {Folder} from "../files/folder.js";
 import {menuItems} from "../files/menu-items.js";
 import {editName} from "../files/rename.js";
 import {Toolbar} from "../files/toolbar.js";
-import {Viewer} from "../files/viewer.js";
 import {openShareDialog} from "../sharing/dialog.js";
 import {filesOfClipboard} from "../uploads/sources.js";
 
@@ -73,7 +73,8 @@ export class FilesView {
             decorate: (row, file) => dragging.decorate(row, file),
         });
         this.#toolbar = this.#createToolbar();
-        this.#viewer = new Viewer({
+        this.#viewer = new DriveViewer({
+            user: context.user, actions: this.#actions,
             onShow: file => navigate(linkToPath(file.path), {replace: true}),
             onClose: () => this.#closeViewer(),
         });

@@ -14,8 +14,8 @@ import {canRead, canShare, titleOfRole} from "../core/roles.js";
 import {navigate, linkTo, linkToPath} from "../core/route.js";
 import {downloadAttributes} from "../files/downloads.js";
 import {FileActions} from "../files/actions.js";
+import {DriveViewer} from "../files/drive-viewer.js";
 import {iconOf, viewerOf} from "../files/file-types.js";
-import {Viewer} from "../files/viewer.js";
 import {openShareDialog} from "../sharing/dialog.js";
 import {Poller} from "../sharing/poller.js";
 
@@ -41,7 +41,8 @@ export class SharedWithMeView {
         this.#user = user;
         this.#actions = new FileActions(feed);
         this.#grid = this.#createGrid();
-        this.#viewer = new Viewer({
+        this.#viewer = new DriveViewer({
+            user, actions: this.#actions,
             onShow: file => navigate(linkTo("shared", file.path), {replace: true}),
             onClose: () => navigate(linkTo("shared"), {replace: true}),
         });

@@ -8,6 +8,7 @@ import {currentUser} from "../api/session.js";
 import {healthBanner} from "../components/health-banner.js";
 import {showOfflineToast} from "../components/offline-toast.js";
 import {showError} from "../components/toasts.js";
+import {loadDeferred} from "../core/deferred.js";
 import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {isOwn, setOwnDrive} from "../core/locations.js";
@@ -21,19 +22,14 @@ import {UploadQueue} from "../uploads/queue.js";
 import {unsentGroups} from "../uploads/unsent.js";
 import {Uploader} from "../uploads/uploader.js";
 import {loadLibraries} from "../vendor/load.js";
-import {AccountView} from "./account.js";
-import {ActivityView} from "./activity.js";
-import {ClusterView} from "./cluster.js";
 import {FilesView} from "./files.js";
 import {RecentView, SearchView} from "./results.js";
 import {SharedByMeView} from "./shared-by-me.js";
 import {SharedWithMeView} from "./shared-with-me.js";
-import {TeamsView} from "./teams.js";
-import {TrashView} from "./trash.js";
-import {UsersView} from "./users.js";
 
 /**
- * All views. The first is the default. Those without an icon appear under the `section` of another.
+ * All views. The first is the default. Those without an icon appear under the `section` of another. A `View` that
+ * is a string names an export of deferred.js.
  *
  * A view is constructed with `{user, feed, notifications, uploader, refresh, cluster}`. It has an `element`,
  * `open(names)`, which receives the rest of the route, and `close()`. `open` is called once the feed is ready, unless
@@ -43,15 +39,15 @@ import {UsersView} from "./users.js";
 const views = [
     {name: "files", title: "Files", icon: "folder", View: FilesView},
     {name: "recent", title: "Recent", icon: "versions", View: RecentView},
-    {name: "activity", title: "Activity", section: "recent", View: ActivityView},
+    {name: "activity", title: "Activity", section: "recent", View: "ActivityView"},
     {name: "search", title: "Search", section: "files", View: SearchView},
     {name: "shared", title: "Shared with me", icon: "share", View: SharedWithMeView},
     {name: "shared-by-me", title: "Shared by me", section: "shared", View: SharedByMeView},
-    {name: "trash", title: "Trash", icon: "trash", View: TrashView},
-    {name: "users", title: "Admin", icon: "users", isFor: ({administrator}) => administrator, View: UsersView},
-    {name: "teams", title: "Teams", section: "users", isFor: ({administrator}) => administrator, View: TeamsView},
-    {name: "cluster", title: "Cluster", section: "users", isFor: ({administrator}) => administrator, View: ClusterView},
-    {name: "account", title: "Account", icon: "user", View: AccountView},
+    {name: "trash", title: "Trash", icon: "trash", View: "TrashView"},
+    {name: "users", title: "Admin", icon: "users", isFor: ({administrator}) => administrator, View: "UsersView"},
+    {name: "teams", title: "Teams", section: "users", isFor: ({administrator}) => administrator, View: "TeamsView"},
+    {name: "cluster", title: "Cluster", section: "users", isFor: ({administrator}) => administrator, View: "ClusterView"},
+    {name: "account", title: "Account", icon: "user", View: "AccountView"},
 ];
 
 const usageDelayMilliseconds = 3_000;
@@ -106,6 +102,7 @@ export class Shell {
         this.#checkMassDeletions();
         discoverEdges().catch(() => {});
         // Load them now, because this edge may be down by the time they are needed.
+        loadDeferred().catch(() => {});
         loadLibraries().catch(() => {});
     }
 
@@ -135,7 +132,9 @@ export class Shell {
         this.#markLink(isShared ? "shared" : entry.section ?? entry.name);
         for (let failures = 0; this.#wanted === route; failures += 1) {
             try {
-                if (this.#current?.entry !== entry) this.#enter(entry);
+                const View = typeof entry.View === "string" ? (await loadDeferred())[entry.View] : entry.View;
+                if (this.#wanted !== route) return;
+                if (this.#current?.entry !== entry) this.#enter(entry, View);
                 const {view} = this.#current;
                 if (!view.awaitsFeed) await this.#context.feed.ready;
                 if (this.#wanted === route) await view.open(names);
@@ -151,10 +150,10 @@ export class Shell {
         }
     }
 
-    #enter(entry) {
+    #enter(entry, View) {
         this.#current?.view.close();
         this.#current?.view.element.remove();
-        this.#current = {entry, view: new entry.View(this.#context)};
+        this.#current = {entry, view: new View(this.#context)};
         this.#main.append(this.#current.view.element);
         setTitle(entry.title);
     }

@@ -1,0 +1,16 @@
+// The views and dialogs that the first screen doesn't need. They are a second bundle; get them from `loadDeferred`.
+
+// Makes all of the first bundle shared code, so that esbuild keeps it in one file.
+import "./main.js";
+
+export {AccountView} from "./views/account.js";
+
+export {ActivityView} from "./views/activity.js";
+
+export {ClusterView} from "./views/cluster.js";
+
+export {TeamsView} from "./views/teams.js";
+
+export {TrashView} from "./views/trash.js";
+
+export {UsersView} from "./views/users.js";

@@ -1,0 +1,50 @@
+// The viewer for signed-in users: it reads through the files API, and can edit, share and delete.
+
+import {readCached} from "../api/cached-content.js";
+import {contentURL, readContent} from "../api/client.js";
+import {checkEdge, currentEdge, edgeURL} from "../api/edges.js";
+import {queryString} from "../api/queries.js";
+import {showError} from "../components/toasts.js";
+import {loadDeferred} from "../core/deferred.js";
+import {canEdit, canShare} from "../core/roles.js";
+import {linkToPath} from "../core/route.js";
+import {openShareDialog} from "../sharing/dialog.js";
+import {downloadAttributes} from "./downloads.js";
+import {thumbnailPath} from "./thumbnails.js";
+import {Viewer} from "./viewer.js";
+
+/** Files have `isOlder` if they are previous versions. The version also bypasses the browser's cache after a change. */
+function pathOf(file) {
+    return contentURL(file.path) + queryString({[file.isOlder ? "version_id" : "version"]: file.version_id});
+}
+
+const source = {
+    contentURL: file => edgeURL(pathOf(file)),
+    thumbnailURL: file => edgeURL(thumbnailPath(file, "large")),
+    downloadAttributes,
+    markdownURLs: {linkURL: linkToPath, imageURL: path => edgeURL(contentURL(path))},
+    read: (file, options) => readContent(pathOf(file), response => response.blob(), options),
+    readCached,
+    async failOver(url) {
+        await checkEdge(currentEdge());
+        return new URL(url).origin !== currentEdge().origin && !url.startsWith("blob:");
+    },
+};
+
+/** Options: `onShow` and `onClose`, as for `Viewer`. With `user` and `actions`, a `FileActions`, it offers changes. */
+export class DriveViewer extends Viewer {
+    constructor({user, actions, ...options}) {
+        const edit = async file => {
+            const saved = await (await loadDeferred()).editFile(file, actions.feed);
+            if (saved?.id === file.id && this.isOpen) this.show({...file, ...saved});
+        };
+        const remove = async file => { if (await actions.remove([file])) this.leave(file); };
+        super({...options, source, actions: (file, {isEditable}) => !actions ? [] : [
+            isEditable && canEdit(file) && {text: "Edit", icon: "rename",
+                run: () => edit(file).catch(error => showError(error, `Couldn’t edit “${file.name}”`))},
+            canShare(file) && {text: "Share", icon: "share", run: () => openShareDialog(file, user)},
+            // Only the owner can delete a file that is shared by itself.
+            canEdit(file) && file.parent_id !== null && {text: "Delete", icon: "trash", run: () => remove(file)},
+        ].filter(Boolean)});
+    }
+}
