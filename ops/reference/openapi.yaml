@@ -967,6 +967,99 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/rewind:
+    get:
+      summary: Preview the rewind of a folder. Requires the editor role
+      description: >
+        A folder stands for its contents. The first five actions are problems, and are listed first: `purged`
+        (permanently deleted) and `moved_out` (of this folder) can't be restored; `moved_in` stays where it is;
+        `version_missing` keeps its content, because the version was evicted or is hidden from the user;
+        `older_version` gets the closest earlier one. Each page is planned from the current state. Fails with 409 if the
+        time is outside the folder's history (`outside-history`), or if its subfolders and changes number more than
+        250,000 (`too-many-changes`).
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {name: to, in: query, required: true, schema: {type: string, format: date-time}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {$ref: "#/components/parameters/cursor"}
+      responses:
+        "200":
+          description: One page of the changes
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [total, counts, may_evict_history, changes, next_cursor]
+                properties:
+                  total: {type: integer}
+                  counts:
+                    type: object
+                    description: The number of changes on all pages, by action
+                    additionalProperties: {type: integer}
+                  may_evict_history:
+                    type: boolean
+                    description: Whether the new trash and versions exceed the drive's allowance for history
+                  changes:
+                    type: array
+                    items:
+                      type: object
+                      required: [action, id, path, past_path]
+                      properties:
+                        action:
+                          type: string
+                          enum:
+                            [purged, moved_out, moved_in, version_missing, older_version, restore, move, revert, remove]
+                        id: {type: string}
+                        path: {type: string, nullable: true, description: "The current path, if it is in the folder"}
+                        past_path: {type: string, nullable: true, description: "The path then, if it was in the folder"}
+                  next_cursor: {type: string, nullable: true}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: Rewind a folder to a time in the last 30 days
+      description: >
+        Newer items go to the trash, and newer content becomes a version. Items that are locked, don't fit or change
+        meanwhile are skipped; the job then ends as `failed`, and its `items` counts the steps that succeeded. A user
+        runs one rewind at a time: the same request returns the running job, and another one gets 409
+        (`rewind-in-progress`).
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [to]
+              properties:
+                to: {type: string, format: date-time}
+      responses:
+        "202": {$ref: "#/components/responses/Job"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/rewind/activity:
+    get:
+      summary: List the bursts of changes below a folder, oldest first, to choose the time of a rewind
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      responses:
+        "200":
+          description: The activity. Only the last write to each file counts
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [earliest, activity]
+                properties:
+                  earliest: {type: string, format: date-time, description: The earliest time for a rewind}
+                  activity:
+                    type: array
+                    items:
+                      type: object
+                      required: [first_at, last_at, changes]
+                      properties:
+                        first_at: {type: string, format: date-time}
+                        last_at: {type: string, format: date-time}
+                        changes: {type: integer}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/locks:
     get:
       summary: List the WebDAV locks that cover an item, and those on anything below it
@@ -1593,7 +1686,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/jobs:
     get:
-      summary: List the user's running and finished copy and move jobs
+      summary: List the user's running and finished copy, move and rewind jobs
       responses:
         "200":
           description: The jobs
@@ -2197,7 +2290,8 @@ components:
       properties:
         id: {type: string}
         status: {type: string, enum: [running, finished, failed]}
-        kind: {type: string, enum: [copy, move]}
+        kind: {type: string, enum: [copy, move, rewind]}
+        undo_to: {type: string, format: date-time, nullable: true, description: Rewind to this time to undo a rewind}
         name: {type: string, description: The name of the result}
         source_id: {type: string}
         parent_id: {type: string, description: The destination folder}

@@ -5,7 +5,7 @@ package enum DurationText {
     ]
 
     /// Returns the number of seconds, or `nil` unless `text` is a positive integer with a unit.
-    static func parse(_ text: String) -> Int64? {
+    package static func parse(_ text: String) -> Int64? {
         guard let unit = Self.units.first(where: { $0.suffix == text.last }),
             let count = Int64(text.dropLast()), count > 0
         else { return nil }

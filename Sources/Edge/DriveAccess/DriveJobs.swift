@@ -6,13 +6,12 @@ import Primitives
 import Synchronization
 import Wire
 
-/// Runs folder copies and moves between drives as jobs, which can outlive their request and their
-/// edge.
+/// Runs folder copies, moves between drives and rewinds as jobs, which can outlive their request
+/// and their edge.
 ///
 /// Methods throw `DriveError.refused` if the drive rejects the operation, and `.access` if the
 /// cluster fails it.
 package struct DriveJobs: Sendable {
-    private static let recordPeriod: Duration = .seconds(2)
     private static let stepTimeout: Duration = .seconds(30)
     /// The number of files that are copied concurrently.
     private static let maxConcurrency = 8
@@ -93,21 +92,52 @@ package struct DriveJobs: Sendable {
                 target, in: targetDrive, for: self.subject, deadline: deadline)
             throw .refused(.nameTaken)
         } catch { guard error == .refused(.noSuchItem) else { throw error } }
-        do throws(AccessError) {
-            try await self.leased.objects.metadata.authorizeJob(deadline: deadline)
-        } catch { throw .access(error) }
+        try await self.authorize(deadline: deadline)
         if drive != targetDrive {
             self.drives.reads.noteCopy(of: source.item, in: drive, by: self.subject, on: self.loop)
         }
         let sums = source.item.sums
-        let now = self.drives.environment.wallClock
-        let id = self.drives.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         return DriveJob(
-            id, of: self.subject.user, started: now,
+            self.randomID(), of: self.subject.user, started: self.drives.environment.wallClock,
             source: DriveItem(source.item.number, in: drive), sourceChange: source.item.change,
             target: DriveItem(folder.item.number, in: targetDrive), name: name, isMove: isMove,
             totalItems: (sums?.files ?? 0) + (sums?.folders ?? 0) + 1,
             totalBytes: source.item.bytes)
+    }
+
+    /// Starts a rewind in the background. Returns once the job is recorded.
+    ///
+    /// - Throws: `.refused(.rewindInProgress)` if the user has a different rewind running.
+    package func start(
+        _ rewind: FolderRewind.Preview, in drive: BucketName
+    ) async throws(DriveError) -> DriveJob {
+        let deadline = self.loop.now + Self.stepTimeout
+        let item = rewind.folder.item
+        let folder = DriveItem(item.number, in: drive)
+        for job in try await self.jobs(deadline: deadline) where job.state == .running {
+            guard let running = job.rewind else { continue }
+            // A client that repeats its request must get the first one's undo time.
+            if job.source == folder, running.time == rewind.times.time { return job }
+            throw .refused(.rewindInProgress)
+        }
+        try await self.authorize(deadline: deadline)
+        var job = DriveJob(
+            self.randomID(), of: self.subject.user, started: self.drives.environment.wallClock,
+            source: folder, sourceChange: item.change, target: folder,
+            name: item.number == .root ? ItemName(drive.text) ?? item.name : item.name,
+            isMove: false, totalItems: UInt64(rewind.plan.rounds.joined().count), totalBytes: 0)
+        job.rewind = rewind.times
+        return try await self.run(job, plan: rewind.plan)
+    }
+
+    private func authorize(deadline: Instant) async throws(DriveError) {
+        do throws(AccessError) {
+            try await self.leased.objects.metadata.authorizeJob(deadline: deadline)
+        } catch { throw .access(error) }
+    }
+
+    private func randomID() -> UInt64 {
+        self.drives.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
     /// Returns the user's jobs as last recorded, and resumes those whose edge has stopped updating
@@ -148,14 +178,18 @@ package struct DriveJobs: Sendable {
 
     /// Records the job, and runs it in the background.
     private func run(
-        _ job: DriveJob, isResumed: Bool = false
+        _ job: DriveJob, plan: RewindPlan? = nil, isResumed: Bool = false
     ) async throws(DriveError) -> DriveJob {
         let record = JobRecord(job, self.drives, .always, isResumed: isResumed)
         guard try await record.write(deadline: self.loop.now + Self.stepTimeout) else {
             throw .access(.unavailable("another edge has taken over the job"))
         }
         let begun = record.job
-        self.loop.spawn { _ = await self.finish(record) }
+        self.loop.spawn {
+            guard let time = job.rewind?.time else { return _ = await self.finish(record) }
+            let rewind = FolderRewind(job.source, self.drives, for: self.subject)
+            await record.end(await rewind.run(plan, to: time, record), on: self.loop)
+        }
         return begun
     }
 
@@ -190,7 +224,7 @@ package struct DriveJobs: Sendable {
         return result
     }
 
-    private static func reason(_ error: DriveError) -> String {
+    static func reason(_ error: DriveError) -> String {
         switch error {
         case .refused(.noSuchItem), .refused(.noSuchDrive), .refused(.forbidden):
             "An item was deleted in the meantime, or you no longer have access to it"
@@ -258,9 +292,7 @@ package struct DriveJobs: Sendable {
             let entries = try await walk.next(deadline: self.loop.now + Self.stepTimeout)
             if entries.isEmpty { return folder }
             try await self.copy(entries, into: folder, &job)
-            guard try await record.write(job, after: Self.recordPeriod) else {
-                throw .access(.unavailable("another edge has taken over the job"))
-            }
+            try await record.report(job)
         }
     }
 

@@ -1,5 +1,6 @@
 import Catalog
 import IORuntime
+import ObjectAccess
 import Primitives
 import Synchronization
 
@@ -28,6 +29,7 @@ final class JobRecord: Sendable {
 
     /// The number of attempts to record the end of a job while metadata is unavailable.
     private static let maxAttempts = 20
+    private static let period: Duration = .seconds(2)
     private static let timeout: Duration = .seconds(30)
 
     init(_ job: DriveJob, _ drives: DriveAccess, _ policy: Policy, isResumed: Bool = false) {
@@ -63,12 +65,16 @@ final class JobRecord: Sendable {
     }
 
     /// Records the job's progress if `period` has passed since the last write.
-    func write(_ progress: DriveJob, after period: Duration) async throws(DriveError) -> Bool {
+    ///
+    /// - Throws: `.access(.unavailable)` if another edge has taken over the job.
+    func report(_ progress: DriveJob) async throws(DriveError) {
         let now = self.drives.environment.now
-        guard now - self.state.withLock({ $0.written }) >= period else { return true }
+        guard now - self.state.withLock({ $0.written }) >= Self.period else { return }
         self.take(progress)
         if self.policy == .whenLong { self.state.withLock { $0.isPersisted = true } }
-        return try await self.write(deadline: now + Self.timeout)
+        guard try await self.write(deadline: now + Self.timeout) else {
+            throw .access(.unavailable("another edge has taken over the job"))
+        }
     }
 
     private func take(_ progress: DriveJob) {

@@ -29,6 +29,7 @@ struct Subcommand: Sendable {
         RemoveCommand.subcommand,
         VersionsCommand.subcommand,
         TrashCommand.subcommand,
+        RewindCommand.subcommand,
         StatCommand.subcommand,
         DiskUsageCommand.subcommand,
         ShareCommand.subcommand,

@@ -9,6 +9,8 @@ export {ActivityView} from "./views/activity.js";
 
 export {ClusterView} from "./views/cluster.js";
 
+export {showRewind} from "./files/rewind.js";
+
 export {TeamsView} from "./views/teams.js";
 
 export {TrashView} from "./views/trash.js";

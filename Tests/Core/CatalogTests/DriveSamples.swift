@@ -328,6 +328,8 @@ enum DriveSamples {
                     deleted: Timestamp(milliseconds: 5), item: ItemNumber(rawValue: 4)))),
         AnyQuery(FileVersionsQuery(of: deep, in: drive, for: ada)),
         AnyQuery(ItemChangesQuery(below: deep, since: revision, in: drive, for: ada)),
+        AnyQuery(
+            HistoryQuery(below: .root, since: Timestamp(milliseconds: 5), in: drive, for: ada)),
         AnyQuery(TreeQuery(below: deep, in: drive, for: ada)),
         AnyQuery(SearchQuery(for: [1], below: deep, in: drive, for: ada)),
         AnyQuery(GrantsQuery(on: deep, in: drive, for: ada)),
@@ -393,6 +395,9 @@ enum DriveSamples {
                 AnyQuery(TrashQuery(of: world.drive, for: ada)),
                 AnyQuery(FileVersionsQuery(of: path("Ä/b"), in: world.drive, for: ada)),
                 AnyQuery(changes),
+                AnyQuery(
+                    HistoryQuery(
+                        below: .root, since: Timestamp(milliseconds: 5), in: world.drive, for: ada)),
                 AnyQuery(TreeQuery(below: path(""), in: world.drive, for: ada, limit: 1)),
                 AnyQuery(
                     SearchQuery(

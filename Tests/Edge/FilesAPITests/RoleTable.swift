@@ -45,6 +45,7 @@ enum RoleTable {
     static let viewers = [401, 200, 404, 404, 200, 200, 404, 200, 200, 200, 404]
     static let uploaders = [401, 200, 404, 404, 403, 200, 200, 403, 200, 403, 404]
     static let editors = [401, 200, 404, 404, 403, 200, 404, 403, 200, 403, 404]
+    static let unscopedEditors = [401, 200, 404, 404, 403, 200, 404, 403, 200, 403, 403]
     static let managers = [401, 200, 404, 404, 403, 403, 404, 403, 200, 403, 404]
     static let unscopedManagers = [401, 200, 404, 404, 403, 403, 404, 403, 200, 403, 403]
     static let grantees = [401, 404, 404, 404, 200, 200, 200, 404, 404, 403, 403]
@@ -107,6 +108,10 @@ enum RoleTable {
         Row("DELETE files/<file>/versions", unscopedManagers, 204),
         Row("DELETE files/<file>/versions/<version>", unscopedManagers, 204),
         Row("GET files/<file>/nested-links", editors),
+        Row("GET files/<root>/rewind/activity", unscopedEditors),
+        // The time is in the future.
+        Row("GET files/<root>/rewind?to=<time>", unscopedEditors, 409),
+        Row("POST files/<root>/rewind", #"{"to": "<time>"}"#, unscopedEditors, 409),
         Row("GET files/<file>/locks", viewers),
         Row("DELETE files/<file>/locks/<00000000-0000-0000-0000-000000000000>", editors, 409),
         Row("POST files/<file>/fences/<7>", viewers),

@@ -68,7 +68,7 @@ extension DriveClient {
     private static let respondAsync = (name: "prefer", value: "respond-async")
 
     /// Polls until the job has finished, if the response started one.
-    private func finish(
+    func finish(
         _ response: EdgeResponse, about subject: String
     ) async throws(FileClientError) {
         guard response.head.status == .accepted else { return }

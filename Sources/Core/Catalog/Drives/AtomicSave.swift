@@ -129,6 +129,7 @@ struct AtomicSave {
             try tree.detach(original, of: place.folders)
             var renamed = original
             renamed.name = name
+            renamed.moved = entry.now
             renamed.markUpdated(by: subject.user, entry)
             try tree.write(renamed, from: original)
             let path = ItemPath(from: original.number)

@@ -2,8 +2,8 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// A background job that copies a folder or moves it to another drive. An edge runs it and records
-/// its progress. If that edge fails, another one resumes the job.
+/// A background job that copies a folder, moves it to another drive, or rewinds it. An edge runs it
+/// and records its progress. If that edge fails, another one resumes the job.
 package struct DriveJob: Equatable, Sendable {
     package let id: UInt64
     package let user: UserName
@@ -24,6 +24,19 @@ package struct DriveJob: Equatable, Sendable {
     package var bytes: UInt64 = 0
     package let totalItems: UInt64
     package let totalBytes: UInt64
+    /// Set if the job rewinds `source`. Its items are then the steps of a `RewindPlan`.
+    package var rewind: Rewind?
+
+    package struct Rewind: Equatable, Sendable {
+        package let time: Timestamp
+        /// A time at which the folder was as the job found it. Rewinding to it undoes the job.
+        package let undoTime: Timestamp
+
+        package init(to time: Timestamp, undoTime: Timestamp) {
+            self.time = time
+            self.undoTime = undoTime
+        }
+    }
 
     package enum State: Equatable, Sendable {
         case running
@@ -73,10 +86,11 @@ enum DriveJobRows: SlotRowKind {
 }
 
 extension DriveJob: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    /// Version 2 appends `rewind`, and is written only for rewinds.
+    private static let formatVersion: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
+        writer.write(self.rewind == nil ? 1 : Self.formatVersion)
         writer.write(self.id)
         writer.write(self.user)
         writer.write(self.started)
@@ -95,10 +109,13 @@ extension DriveJob: WireMessage {
         case .finished(let result): writer.write(tag: 2) { $0.write(result.rawValue) }
         case .failed(let reason): writer.write(tag: 3) { $0.writeString(reason) }
         }
+        guard let rewind else { return }
+        writer.write(rewind.time)
+        writer.write(rewind.undoTime)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
+        let version = try reader.readVersion(upTo: Self.formatVersion)
         self.init(
             try reader.read(), of: try UserName(from: &reader),
             started: try reader.readTimestamp(), source: try DriveItem(from: &reader),
@@ -119,5 +136,7 @@ extension DriveJob: WireMessage {
                     field: "reason", limit: CatalogLimits.jobReasonBytes))
         default: throw .invalid(field: "job state", offset: at)
         }
+        guard version >= 2 else { return }
+        self.rewind = Rewind(to: try reader.readTimestamp(), undoTime: try reader.readTimestamp())
     }
 }

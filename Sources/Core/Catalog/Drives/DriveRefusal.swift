@@ -28,6 +28,11 @@ package enum DriveRefusal: UInt8, CaseIterable, Sendable {
     case folderGone = 16
     /// The client has cancelled the request with `FenceWriter`.
     case fenced = 17
+    /// The time of a rewind is in the future, or before `HistoryPage.earliest`.
+    case outsideHistory = 136
+    /// A rewind exceeds `RewindPlan.maxItems`.
+    case tooManyChanges = 137
+    case rewindInProgress = 138
     /// A lock whose token the subject doesn't present forbids the change.
     case locked = 200
     case noSuchLock = 201
@@ -62,6 +67,10 @@ extension DriveRefusal: CustomStringConvertible {
                 + "old versions"
         case .folderGone: "The destination folder was deleted. Choose a different folder"
         case .fenced: "This request's fencing token is outdated. Request a new one"
+        case .outsideHistory:
+            "Choose a time in the last 30 days, after the folder was created and you got access"
+        case .tooManyChanges: "This folder is too large to rewind. Rewind its subfolders one by one"
+        case .rewindInProgress: "You have another rewind in progress. Wait for it to finish"
         case .locked:
             "This item, its folder or something in it is locked. Try again later, or ask a "
                 + "manager to unlock it"

@@ -88,7 +88,7 @@ enum FileVersionRows: SlotRowKind {
 }
 
 /// The location of an item's row, which determines its key.
-enum ItemLocation: Equatable, Sendable {
+enum ItemLocation: Hashable, Sendable {
     case child(of: ItemNumber, key: [UInt8])
     case trash(of: ItemNumber, ItemNumber)
     /// The item is permanently deleted, but its rows haven't all been removed yet.
@@ -133,12 +133,16 @@ extension Item {
     }
 }
 
-/// A record that an item was moved or deleted from a folder, kept for the change feed.
+/// A record that an item was moved or deleted from a folder, or left the folder's trash. The change
+/// feed and `RewindPlan` read it.
 package struct ItemTombstone: Equatable, Sendable {
     package let number: ItemNumber
     package let name: ItemName
     package let time: Timestamp
     package let change: VersionID
+    /// The `Item.placed` that ended at `time`, or 0 if an earlier release wrote the row.
+    var placed = Timestamp(milliseconds: 0)
+    var isFromTrash = false
 }
 
 extension CatalogKeys {
@@ -366,20 +370,28 @@ extension ItemLocation: WireMessage {
 }
 
 extension ItemTombstone: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    /// Version 2 appends `placed` and `isFromTrash`, and is written only if they are set.
+    private static let formatVersion: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
+        let isPlain = self.placed.milliseconds == 0 && !self.isFromTrash
+        writer.write(isPlain ? 1 : Self.formatVersion)
         writer.write(self.number.rawValue)
         writer.write(self.name)
         writer.write(self.time)
         writer.write(self.change.rawValue)
+        guard !isPlain else { return }
+        writer.write(self.placed)
+        writer.write(self.isFromTrash)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
+        let version = try reader.readVersion(upTo: Self.formatVersion)
         self.init(
             number: ItemNumber(rawValue: try reader.read()), name: try ItemName(from: &reader),
             time: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()))
+        guard version >= 2 else { return }
+        self.placed = try reader.readTimestamp()
+        self.isFromTrash = try reader.readBool()
     }
 }

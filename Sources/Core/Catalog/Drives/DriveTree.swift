@@ -279,25 +279,24 @@ final class DriveTree {
     }
 
     /// Subtracts an item from its ancestors' sums, or from the size of the trash, before it is
-    /// moved or deleted. Unless the item is in the trash, this leaves a tombstone in its folder.
+    /// moved or deleted. This leaves a tombstone in its folder.
     ///
     /// - Throws: `StoreError.aborted`, which rolls the command back, if a lock forbids it.
     func detach(_ item: Item, of folders: [Item]) throws(StoreError) {
         try self.locks.itemWillLeave(item, folders)
+        let difference = FolderDelta(of: item, isAdded: false)
         if !item.isPresent {
             self.drive.trashBytes = self.drive.trashBytes.adding(-Int64(clamping: item.bytes))
-            return
-        }
-        let difference = FolderDelta(of: item, isAdded: false)
-        // A deleted folder no longer counts towards its own ancestors.
-        if let top = folders.lastIndex(where: { !$0.isPresent }) {
+        } else if let top = folders.lastIndex(where: { !$0.isPresent }) {
+            // A deleted folder no longer counts towards its own ancestors.
             self.drive.trashBytes = self.drive.trashBytes.adding(-Int64(clamping: item.bytes))
             self.propagate(folders[top...], difference)
         } else {
             self.propagate(folders, difference)
         }
         let tombstone = ItemTombstone(
-            number: item.number, name: item.name, time: self.entry.now, change: self.entry.version)
+            number: item.number, name: item.name, time: self.entry.now, change: self.entry.version,
+            placed: item.placed, isFromTrash: !item.isPresent)
         let key = CatalogKeys.itemTombstone(
             tombstone.change, item.number, from: item.folder, self.name)
         let row = SlotRowName(section: SlotSection(of: ItemTombstoneRows.self), key: key)

@@ -24,6 +24,8 @@ package struct Item: Equatable, Sendable {
     /// When the item was last moved into a location that more users can see. Its earlier history is
     /// hidden from them.
     var shared: DriveMoment?
+    /// When the item was last moved, renamed or restored, or `nil` if it never was.
+    var moved: Timestamp?
     /// A folder's client-defined properties, opaque to the catalog. A file's properties are stored
     /// in its attributes.
     package internal(set) var properties: [UInt8] = []
@@ -93,6 +95,11 @@ package struct Item: Equatable, Sendable {
 
     package var isFolder: Bool { self.sums != nil }
     package var isPresent: Bool { self.state == .present }
+
+    /// When the item got its current folder, name and state.
+    var placed: Timestamp {
+        if case .deleted(let time, _) = self.state { time } else { self.moved ?? self.created }
+    }
 
     /// The number of folder levels that the item occupies: 0 for a file, 1 for a folder without
     /// subfolders.
@@ -202,12 +209,13 @@ package struct FileDetails: Equatable, Sendable {
 
 extension Item: WireMessage {
     /// Version 2 appends `listedChange` and `properties`. In version 1 they default to `change` and
-    /// empty.
-    private static let formatVersion: UInt8 = 2
+    /// empty. Version 3 appends `moved`. A row has the lowest version that can hold it.
+    private static let formatVersion: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
         let isPlain = self.listedChange == self.change && self.properties.isEmpty
-        writer.write(isPlain ? 1 : Self.formatVersion)
+        let version: UInt8 = self.moved != nil ? 3 : isPlain ? 1 : 2
+        writer.write(version)
         writer.write(self.number.rawValue)
         writer.write(self.folder.rawValue)
         writer.writeOptional(self.number == .root ? nil : self.name) { $0.write($1) }
@@ -234,9 +242,10 @@ extension Item: WireMessage {
         case .purged(let time): writer.write(tag: 2) { $0.write(time) }
         }
         writer.writeOptionalMessage(self.shared)
-        guard !isPlain else { return }
+        guard version >= 2 else { return }
         writer.write(self.listedChange.rawValue)
         writer.writeBytes(self.properties)
+        if let moved { writer.write(moved) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -268,10 +277,11 @@ extension Item: WireMessage {
         default: throw .invalid(field: "item state", offset: at)
         }
         self.shared = try reader.readOptionalMessage()
-        guard version == Self.formatVersion else { return }
+        guard version >= 2 else { return }
         self.listedChange = VersionID(rawValue: try reader.read())
         self.properties = Array(
             try reader.readBytes(field: "properties", limit: CatalogLimits.folderPropertyBytes))
+        if version >= 3 { self.moved = try reader.readTimestamp() }
     }
 }
 

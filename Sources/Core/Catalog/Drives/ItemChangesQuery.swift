@@ -163,6 +163,7 @@ private struct ChangeWalk {
         if !position.isPastTombstones {
             if let tombstone = try self.tombstone(after: position) {
                 self.advance(to: tombstone.change, tombstone.number)
+                guard !tombstone.isFromTrash else { return nil }
                 return try self.itemBelowTop(tombstone.number).map { .item($0) }
                     ?? .left(tombstone.number, from: position.folder)
             }

@@ -118,6 +118,7 @@ package struct MoveItem: DriveCommand {
         moved.folder = folders[folders.count - 1].number
         moved.name = name
         moved.state = .present
+        moved.moved = tree.entry.now
         if try tree.isShared(target.folders, beyond: source.folders) {
             moved.shared = DriveMoment(time: tree.entry.now, change: tree.entry.version)
         } else {

@@ -41,6 +41,7 @@ package enum QueryTable {
         PathsQuery.self,
         ItemChangesQuery.self,
         TrashQuery.self,
+        HistoryQuery.self,
         FileVersionsQuery.self,
         SearchQuery.self,
         LocksQuery.self,

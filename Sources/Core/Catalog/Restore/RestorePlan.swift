@@ -101,8 +101,8 @@ package struct RestorePlan: Sendable {
             // A move that resumed could delete its source although the copy is incomplete.
             var job = try DriveJob(decoding: value)
             if job.state == .running {
-                job.state = .failed(
-                    reason: "The server was restored from a backup. A partial copy may remain")
+                let rest = job.rewind == nil ? "A partial copy may remain" : "Rewind again"
+                job.state = .failed(reason: "The server was restored from a backup. \(rest)")
             }
             return job.encoded
         case _: return value

@@ -5,7 +5,7 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Asynchronous copies and moves, which clients request with `Prefer: respond-async` (RFC 7240).
+/// Rewinds, and the copies and moves that clients request with `Prefer: respond-async` (RFC 7240).
 enum JobOperations {
     /// Returns whether to run a job. Scoped sessions never get one, since a resumed job would lose
     /// the scope.
@@ -15,7 +15,7 @@ enum JobOperations {
                 ?? false
     }
 
-    private static func jobs(_ request: FilesRequest) throws(Refusal) -> DriveJobs {
+    static func jobs(_ request: FilesRequest) throws(Refusal) -> DriveJobs {
         DriveJobs(request.drives, for: try request.subject, on: request.exchange.loop)
     }
 
@@ -30,6 +30,10 @@ enum JobOperations {
                 source, in: drive, to: target.path, in: target.drive, isMove: isMove,
                 createsParents: createsParents)
         }
+        await self.respond(started: job, request)
+    }
+
+    static func respond(started job: DriveJob, _ request: FilesRequest) async {
         await request.respond(.accepted, self.describe(job)) { headers in
             headers.addChecked("Location", "/v1/jobs/\(String(job.id, radix: 16))")
         }
@@ -66,7 +70,8 @@ enum JobOperations {
         }
         return .object([
             Member("id", .text(String(job.id, radix: 16))), Member("status", .text(status)),
-            Member("kind", .text(job.isMove ? "move" : "copy")),
+            Member("kind", .text(job.rewind != nil ? "rewind" : job.isMove ? "move" : "copy")),
+            Member("undo_to", job.rewind.map { .text(ISOTime.text($0.undoTime)) } ?? .null),
             Member("name", .text(job.name.description)),
             Member("source_id", .text(FileDocument.id(job.source.number, in: job.source.drive))),
             Member("parent_id", .text(FileDocument.id(job.target.number, in: job.target.drive))),

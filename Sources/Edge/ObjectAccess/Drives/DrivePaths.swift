@@ -211,6 +211,7 @@ struct DrivePaths {
         case .quotaExceeded, .trashFull, .wrongKind, .nameTaken, .tooDeep:
             .unusablePath(refusal.description)
         case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
+            .outsideHistory, .tooManyChanges, .rewindInProgress,
             .contentMismatch, .fenced:
             .broken("unexpected refusal from the drive: \(refusal)")
         }

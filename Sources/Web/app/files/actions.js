@@ -6,6 +6,7 @@ import * as drive from "../api/drive.js";
 import {showConfirmDialog, promptForName} from "../components/dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {element} from "../core/dom.js";
+import {loadDeferred} from "../core/deferred.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf} from "../core/locations.js";
 import {download} from "./downloads.js";
@@ -200,6 +201,10 @@ export class FileActions {
 
     showLocks(file) {
         return showLocks(file, this.#feed);
+    }
+
+    showRewind(folder) {
+        loadDeferred().then(({showRewind}) => showRewind(folder), showError);
     }
 
     showVersions(file) {

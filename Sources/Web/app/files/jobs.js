@@ -1,4 +1,4 @@
-// Copy and move jobs, which run on the server even after the tab is closed.
+// Copy, move and rewind jobs, which run on the server even after the tab is closed.
 
 import {Problem, sleep, send} from "../api/client.js";
 import * as drive from "../api/drive.js";
@@ -9,9 +9,14 @@ const minBackoffMilliseconds = 100;
 const maxBackoffMilliseconds = 800;
 /** Jobs that finish within this many polls show no toast. */
 const silentPolls = 2;
+const verbs = {
+    copy: {running: "Copying", finished: "Copied"},
+    move: {running: "Moving", finished: "Moved"},
+    rewind: {running: "Rewinding", finished: "Rewound"},
+};
 
-/** Polls a job and shows its progress. Returns the resulting file. */
-export async function waitForJob(job) {
+/** Polls a job and shows its progress. Passes its final state to `onEnd`, and returns the resulting file. */
+export async function waitForJob(job, onEnd) {
     let progress = null;
     try {
         for (let polls = 0; job.status === "running"; polls += 1) {
@@ -28,14 +33,14 @@ export async function waitForJob(job) {
     } finally {
         progress?.();
     }
+    onEnd?.(job);
     if (job.status === "failed") throw new Problem(409, {detail: job.detail});
     return drive.get(job.file_id);
 }
 
 function describe({kind, name, items, total_items: total}) {
-    const verb = kind === "move" ? "Moving" : "Copying";
     const done = total > 1 ? `: ${items.toLocaleString("en-GB")} of ${format.count(total, "item")}` : "";
-    return `${verb} “${name}”${done}`;
+    return `${verbs[kind].running} “${name}”${done}`;
 }
 
 /** Shows the progress of the user's earlier jobs. Polling also restarts a job whose edge has died. */
@@ -43,7 +48,7 @@ export async function showRunningJobs() {
     const {jobs} = await send("GET", "jobs");
     for (const job of jobs.filter(({status}) => status === "running")) {
         waitForJob(job).then(
-            file => toast(`${job.kind === "move" ? "Moved" : "Copied"} “${file.name}”`),
-            error => showError(error, `Couldn’t ${job.kind === "move" ? "move" : "copy"} “${job.name}”`));
+            () => toast(`${verbs[job.kind].finished} “${job.name}”`),
+            error => showError(error, `Couldn’t ${job.kind} “${job.name}”`));
     }
 }

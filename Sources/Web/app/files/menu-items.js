@@ -17,6 +17,8 @@ export function menuItems(files, {role, actions, rename, share}) {
         {text: "Copy", icon: "copy", run: () => actions.chooseAndCopy(files)},
         isOne && files[0].kind !== "folder" && {text: "Version history", icon: "versions", isMenuOnly: true,
             run: () => actions.showVersions(files[0])},
+        isOne && isChangeable && files[0].kind === "folder" && {text: "Rewind", icon: "versions", isMenuOnly: true,
+            run: () => actions.showRewind(files[0])},
         isOne && isChangeable && {text: "Locks", icon: "lock", isMenuOnly: true,
             run: () => actions.showLocks(files[0])},
         isChangeable && null,

@@ -8,7 +8,7 @@ import * as format from "../core/format.js";
 /**
  * Options: `find(text)`; `leaveSearch()`, called when the focus should move to the list; `openSortMenu(anchor)`;
  * `areTiles` and `showTiles(areTiles)`; `createFolder()`; `uploadFiles()`; `uploadFolder()`; `download()`;
- * `clearSelection()`.
+ * `rewind()`; `clearSelection()`.
  */
 export class Toolbar {
     tools;
@@ -24,6 +24,7 @@ export class Toolbar {
             oninput: () => options.find(this.#field.value), onkeydown: event => this.#handleKey(event),
         });
         this.#editButtons = [
+            iconButton("versions", "Rewind this folder", options.rewind),
             iconButton("folder-plus", "New folder", options.createFolder, {class: "icon-button create"}),
             button("Upload", event => this.#openAdd(event.currentTarget),
                 {icon: "plus", kind: "primary add", "aria-haspopup": "menu"}),

@@ -333,6 +333,7 @@ export class FilesView {
             uploadFiles: () => this.#choose(),
             uploadFolder: () => this.#choose({isFolder: true}),
             download: () => this.#actions.download([this.#folder.file]),
+            rewind: () => this.#actions.showRewind(this.#folder.file),
             clearSelection: () => this.#list.grid.clearSelection(),
         });
     }

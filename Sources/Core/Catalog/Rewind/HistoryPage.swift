@@ -1,0 +1,104 @@
+package import Primitives
+internal import Wire
+
+/// One page of a `HistoryQuery`.
+package struct HistoryPage: Equatable, Sendable {
+    package let folder: LocatedItem
+    /// When the folder was created or the subject got access to it, whichever is later.
+    package let earliest: Timestamp
+    /// The unused part of the drive's `HistoryAllowance`.
+    let freeBytes: UInt64
+    var items: [Entry] = []
+    var tombstones: [Tombstone] = []
+    /// The start of the next page, or empty if this is the last one.
+    package internal(set) var next: [HistoryPosition] = []
+
+    struct Entry: Equatable, Sendable {
+        let item: Item
+        /// If the content has changed since the query's time, the newest version from before that
+        /// is still kept and readable.
+        var version: FileVersion?
+
+        init(_ item: Item) { self.item = item }
+    }
+
+    struct Tombstone: Equatable, Sendable {
+        let row: ItemTombstone
+        let folder: ItemNumber
+        let isPurged: Bool
+
+        init(_ row: ItemTombstone, from folder: ItemNumber, isPurged: Bool) {
+            self.row = row
+            self.folder = folder
+            self.isPurged = isPurged
+        }
+    }
+
+    /// When the page's items were moved, deleted, restored, and created or last overwritten.
+    package var changeTimes: [Timestamp] {
+        self.tombstones.map(\.row.time)
+            + self.items.map {
+                max($0.item.created, $0.item.file?.head.modified ?? $0.item.created)
+            }
+    }
+}
+
+/// The position of a `HistoryQuery` in one folder.
+package struct HistoryPosition: Equatable, Sendable {
+    let folder: ItemNumber
+    var isPastTombstones = false
+    /// The last key examined, without the folder's prefix. Empty if there is none yet.
+    var after: [UInt8] = []
+}
+
+extension HistoryPage: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.folder)
+        writer.write(self.earliest)
+        writer.write(self.freeBytes)
+        writer.writeArray(self.items) {
+            $0.write($1.item)
+            $0.writeOptionalMessage($1.version)
+        }
+        writer.writeArray(self.tombstones) {
+            $0.write($1.row)
+            $0.write($1.folder.rawValue)
+            $0.write($1.isPurged)
+        }
+        writer.writeMessages(self.next)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            folder: try LocatedItem(from: &reader), earliest: try reader.readTimestamp(),
+            freeBytes: try reader.read())
+        self.items = try reader.readArray(field: "items", limit: CatalogLimits.listPage) {
+            (reader) throws(FormatError) in
+            var entry = Entry(try Item(from: &reader))
+            entry.version = try reader.readOptionalMessage()
+            return entry
+        }
+        self.tombstones = try reader.readArray(field: "tombstones", limit: CatalogLimits.listPage) {
+            (reader) throws(FormatError) in
+            Tombstone(
+                try ItemTombstone(from: &reader), from: ItemNumber(rawValue: try reader.read()),
+                isPurged: try reader.readBool())
+        }
+        self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
+    }
+}
+
+extension HistoryPosition: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.folder.rawValue)
+        writer.write(self.isPastTombstones)
+        writer.writeBytes(self.after)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            folder: ItemNumber(rawValue: try reader.read()),
+            isPastTombstones: try reader.readBool(),
+            after: Array(try reader.readBytes(field: "key", limit: CatalogLimits.rowKeyBytes)))
+    }
+}

@@ -1,0 +1,199 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Returns one page of what a `RewindPlan` needs to know about a folder: its subfolders, the files
+/// that have changed since a time, and the tombstones since then. It covers the trash too, and
+/// omits history that is hidden from the subject.
+package struct HistoryQuery: Query {
+    package static let rules = QueryRules(tag: 136, answerTag: 136, mayAnswerFromMemory: false)
+
+    package let drive: BucketName
+    package let subject: Subject
+    package let folder: ItemNumber
+    package let time: Timestamp
+    /// The previous page's `next`, or empty for the first page.
+    package let start: [HistoryPosition]
+
+    /// The maximum number of rows that one page examines.
+    private static let maxRowsPerPage = 5_000
+
+    package init(
+        below folder: ItemNumber, since time: Timestamp, in drive: BucketName,
+        for subject: some SubjectConvertible, start: [HistoryPosition] = []
+    ) {
+        self.drive = drive
+        self.subject = subject.subject
+        self.folder = folder
+        self.time = time
+        self.start = start
+    }
+
+    package var slot: Slot? { self.drive.slot }
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<HistoryPage> {
+        let drive = view.drive(self.drive)
+        guard let owner = try drive.owner(), let row = try drive.row() else { return .noSuchBucket }
+        let found = try drive.find(ItemPath(from: self.folder))
+        guard let folder = found.item, folder.isFolder, found.isPresent,
+            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
+        else { return .absent }
+        var page = HistoryPage(
+            folder: LocatedItem(folder, in: found.folders, for: access),
+            earliest: max(folder.created, access.since?.time ?? folder.created),
+            freeBytes: row.quotaBytes.map { $0 - min($0, row.historyBytes) } ?? .max)
+        var walk = try HistoryWalk(self, in: drive, with: access)
+        while !walk.levels.isEmpty, walk.rows < Self.maxRowsPerPage,
+            page.items.count + page.tombstones.count < CatalogLimits.listPage
+        {
+            try walk.step(into: &page)
+        }
+        page.next = walk.levels.map(\.position)
+        return .found(page)
+    }
+}
+
+/// A depth-first walk that reads each folder's tombstones, then its children and its trash.
+private struct HistoryWalk {
+    private let query: HistoryQuery
+    private let drive: DriveView
+    /// The folders from the top down to the current one. Empty at the end.
+    private(set) var levels: [(position: HistoryPosition, access: ItemAccess)] = []
+    /// The number of rows examined.
+    private(set) var rows = 0
+    /// The remaining rows at the current position, or `nil` if it has just changed.
+    private var cursor: (any OrderedCursor)?
+
+    /// Resumes at the query's positions, as far as they still form a path from its folder.
+    init(_ query: HistoryQuery, in drive: DriveView, with access: ItemAccess) throws(StoreError) {
+        self.query = query
+        self.drive = drive
+        let top = query.start.first.flatMap { $0.folder == query.folder ? $0 : nil }
+        self.levels = [(top ?? HistoryPosition(folder: query.folder), access)]
+        for position in query.start.dropFirst() {
+            guard let above = self.levels.last, let folder = try drive.item(position.folder),
+                folder.folder == above.position.folder, let access = above.access.entering(folder)
+            else { break }
+            self.levels.append((position, access))
+        }
+    }
+
+    /// Examines one row.
+    mutating func step(into page: inout HistoryPage) throws(StoreError) {
+        let last = self.levels.count - 1
+        let (position, access) = self.levels[last]
+        let prefix =
+            position.isPastTombstones
+            ? CatalogKeys.items(of: position.folder, in: self.drive.name)
+            : CatalogKeys.itemTombstones(from: position.folder, self.drive.name)
+        let cursor =
+            self.cursor ?? self.drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+        if self.cursor == nil, !position.after.isEmpty {
+            cursor.seek(prefix + position.after + [0])
+        }
+        self.rows += 1
+        guard let row = try cursor.next() else {
+            self.cursor = nil
+            self.levels[last].position = HistoryPosition(
+                folder: position.folder, isPastTombstones: true)
+            if position.isPastTombstones { self.levels.removeLast() }
+            return
+        }
+        self.cursor = cursor
+        self.levels[last].position.after = Array(row.key[prefix.count...])
+        if position.isPastTombstones {
+            let item: Item = try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
+            if let access = access.entering(item) { try self.add(item, access, to: &page) }
+            return
+        }
+        let tombstone: ItemTombstone = try CatalogView.decode(
+            row.value, of: CatalogFamilies.rows, row.key)
+        guard tombstone.time > self.query.time, access.seesHistory(at: tombstone.time) else {
+            return
+        }
+        self.rows += 2
+        let isPurged = try self.drive.item(tombstone.number) == nil
+        page.tombstones.append(.init(tombstone, from: position.folder, isPurged: isPurged))
+    }
+
+    private mutating func add(
+        _ item: Item, _ access: ItemAccess, to page: inout HistoryPage
+    ) throws(StoreError) {
+        let time = self.query.time
+        guard let file = item.file else {
+            page.items.append(.init(item))
+            guard self.levels.count < CatalogLimits.itemDepth else { return }
+            self.levels.append((HistoryPosition(folder: item.number), access))
+            self.cursor = nil
+            return
+        }
+        guard max(item.placed, item.updated) > time else { return }
+        var entry = HistoryPage.Entry(item)
+        if item.created <= time, file.head.modified > time,
+            let version = try self.version(of: item.number, before: file.head.version),
+            version.isReadable(by: self.query.subject, with: access)
+        {
+            entry.version = version
+        }
+        page.items.append(entry)
+    }
+
+    /// Returns the newest old version that was stored by the query's time. It bisects, since a file
+    /// may have any number of versions.
+    private mutating func version(
+        of file: ItemNumber, before current: VersionID
+    ) throws(StoreError) -> FileVersion? {
+        var (candidates, probe) = (0..<current.rawValue, current.rawValue)
+        var newest: FileVersion?
+        while !candidates.isEmpty {
+            self.rows += 1
+            let cursor = self.drive.versions(of: file)
+            cursor.seek(
+                CatalogKeys.fileVersion(VersionID(rawValue: probe), of: file, in: self.drive.name))
+            var version: FileVersion?
+            if let row = try cursor.next() {
+                version =
+                    try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
+                    as FileVersion
+            }
+            if let head = version?.file.head, head.modified > self.query.time {
+                let end = max(candidates.lowerBound, min(probe, head.version.rawValue))
+                candidates = candidates.lowerBound..<end
+            } else {
+                newest = version
+                let coversTime = version.map { $0.replaced > self.query.time } ?? false
+                if coversTime || probe == current.rawValue { break }
+                candidates = (probe + 1)..<candidates.upperBound
+            }
+            probe = candidates.lowerBound + (candidates.upperBound - candidates.lowerBound) / 2
+        }
+        return newest
+    }
+}
+
+extension ItemAccess {
+    /// Returns the access to a child, or `nil` if it is hidden. It ignores grants on the child,
+    /// which could only reveal more.
+    fileprivate func entering(_ child: Item) -> ItemAccess? {
+        var access = self
+        if let moved = child.shared { access.narrow(to: moved) }
+        return child.isPresent || access.seesHistory(at: child.placed) ? access : nil
+    }
+}
+
+extension HistoryQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.folder.rawValue)
+        writer.write(self.time)
+        writer.write(self.drive)
+        writer.write(self.subject)
+        writer.writeMessages(self.start)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            below: ItemNumber(rawValue: try reader.read()), since: try reader.readTimestamp(),
+            in: try BucketName(from: &reader), for: try Subject(from: &reader),
+            start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth))
+    }
+}

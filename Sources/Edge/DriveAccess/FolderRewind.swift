@@ -1,0 +1,199 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Plans the rewind of one folder, and carries it out. `DriveJobs` runs it in the background.
+///
+/// Methods throw `DriveError.refused` unless the user may edit the folder.
+package struct FolderRewind: Sendable {
+    private static let stepTimeout: Duration = .seconds(30)
+    /// The number of steps that run concurrently, which the group commits together.
+    private static let batchSteps = 64
+    /// How far before its start a job's undo time may be, which is more than clocks can differ.
+    private static let maxUndoLead: Duration = .seconds(-3_600)
+
+    private let folder: DriveItem
+    private let drives: DriveAccess
+    private let user: LiveSubject
+
+    package init(_ folder: DriveItem, _ drives: DriveAccess, for subject: Subject) {
+        self.folder = folder
+        self.drives = drives
+        self.user = LiveSubject(subject, drives)
+    }
+
+    private var deadline: Instant { self.drives.environment.now + Self.stepTimeout }
+
+    private var oldestTime: Timestamp {
+        self.drives.environment.wallClock + (.zero - CatalogLimits.historyLifetime)
+    }
+
+    /// A plan, and what describes it to the user.
+    package struct Preview: Sendable {
+        package let folder: LocatedItem
+        package let plan: RewindPlan
+        let times: DriveJob.Rewind
+    }
+
+    /// Plans a rewind.
+    ///
+    /// - Parameter onPage: Called between pages, so that a job can show that it is alive.
+    /// - Throws: `.refused(.outsideHistory)` or `.refused(.tooManyChanges)`.
+    package func preview(
+        to time: Timestamp, onPage: () async throws(DriveError) -> Void = {}
+    ) async throws(DriveError) -> Preview {
+        let now = self.drives.environment.wallClock
+        var history = RewindHistory(of: self.folder.number, at: time)
+        let last = try await self.read(since: max(time, self.oldestTime)) {
+            (page) async throws(DriveError) in
+            guard max(page.earliest, self.oldestTime) <= time, time <= now else {
+                throw .refused(.outsideHistory)
+            }
+            history.add(page)
+            guard history.count <= RewindPlan.maxItems else { throw .refused(.tooManyChanges) }
+            try await onPage()
+        }
+        let plan = await self.drives.environment.blocking(.compute) { [history] in
+            RewindPlan(history)
+        }
+        // The folder hasn't changed since its last change, whose time is by the group's clock.
+        let undoTime = max(history.lastChange, now + Self.maxUndoLead)
+        return Preview(
+            folder: last.folder, plan: plan, times: DriveJob.Rewind(to: time, undoTime: undoTime))
+    }
+
+    /// Changes in consecutive minutes.
+    package struct Burst: Sendable {
+        package let first: Timestamp
+        package fileprivate(set) var last: Timestamp
+        package fileprivate(set) var count: UInt64
+    }
+
+    /// Returns the earliest time to which the folder can be rewound, and its changes since then,
+    /// oldest first. Only the last write to each file counts.
+    package func activity() async throws(DriveError) -> (earliest: Timestamp, bursts: [Burst]) {
+        let oldest = self.oldestTime
+        var minutes: [Int64: Burst] = [:]
+        let last = try await self.read(since: oldest) { page in
+            for time in page.changeTimes where time > max(oldest, page.earliest) {
+                let known = minutes[time.milliseconds / 60_000]
+                minutes[time.milliseconds / 60_000] = Burst(
+                    first: min(time, known?.first ?? time), last: max(time, known?.last ?? time),
+                    count: (known?.count ?? 0) + 1)
+            }
+        }
+        var bursts: [Burst] = []
+        for (_, minute) in minutes.sorted(by: { $0.key < $1.key }) {
+            if let before = bursts.last, minute.first < before.last + .seconds(60) {
+                bursts[bursts.count - 1].last = minute.last
+                bursts[bursts.count - 1].count += minute.count
+            } else {
+                bursts.append(minute)
+            }
+        }
+        return (max(oldest, last.earliest), bursts)
+    }
+
+    /// Passes each page of the folder's history to `take`, and returns the last one.
+    private func read(
+        since time: Timestamp, take: (HistoryPage) async throws(DriveError) -> Void
+    ) async throws(DriveError) -> HistoryPage {
+        var start: [HistoryPosition] = []
+        while true {
+            let query = HistoryQuery(
+                below: self.folder.number, since: time, in: self.folder.drive,
+                for: try await self.user.current(deadline: self.deadline), start: start)
+            let page = try await self.drives.query(query, deadline: self.deadline)
+            guard page.folder.role >= .editor else { throw .refused(.forbidden) }
+            try await take(page)
+            if page.next.isEmpty { return page }
+            start = page.next
+        }
+    }
+
+    // MARK: Running
+
+    /// Carries out a job, and returns its final state. A step that the drive refuses is skipped.
+    ///
+    /// - Parameter plan: The job's plan, or `nil` to plan what another edge has left undone.
+    func run(_ plan: RewindPlan?, to time: Timestamp, _ record: JobRecord) async -> DriveJob {
+        var job = record.job
+        var refusals: [DriveRefusal: Int] = [:]
+        do throws(DriveError) {
+            var rounds = plan?.rounds ?? []
+            if plan == nil {
+                rounds = try await self.preview(to: time) { [job] () async throws(DriveError) in
+                    try await record.report(job)
+                }.plan.rounds
+            }
+            job.items = job.totalItems - min(job.totalItems, UInt64(rounds.joined().count))
+            var haveMovesFailed = false
+            for batch in rounds.flatMap(Self.batches) {
+                let subject = try await self.user.current(deadline: self.deadline)
+                let results = await DriveAccess.concurrently(Array(batch)) {
+                    [haveMovesFailed] (step) async throws(DriveError) in
+                    // The folder may still contain something that belongs elsewhere.
+                    if haveMovesFailed, case .remove(_, _, needsMoves: true) = step {
+                        throw .refused(.changed)
+                    }
+                    try await self.take(step, by: subject)
+                }
+                for (step, result) in zip(batch, results) {
+                    switch result {
+                    case .success: job.items = min(job.items + 1, job.totalItems)
+                    case .failure(.access(let error)): throw .access(error)
+                    case .failure(.refused(let refusal)):
+                        refusals[refusal, default: 0] += 1
+                        if case .move = step { haveMovesFailed = true }
+                    }
+                }
+                try await record.report(job)
+            }
+            job.state =
+                Self.summary(of: refusals).map { .failed(reason: $0) }
+                ?? .finished(result: self.folder.number)
+        } catch {
+            let reason = "The rewind stopped. \(DriveJobs.reason(error))"
+            job.state = .failed(reason: reason.prefix(bytes: CatalogLimits.jobReasonBytes))
+        }
+        return job
+    }
+
+    private static func batches(of round: [RewindPlan.Step]) -> [ArraySlice<RewindPlan.Step>] {
+        stride(from: 0, to: round.count, by: Self.batchSteps).map {
+            round[$0...].prefix(Self.batchSteps)
+        }
+    }
+
+    private func take(_ step: RewindPlan.Step, by subject: Subject) async throws(DriveError) {
+        let drive = self.drives.drive(self.folder.drive, for: subject, deadline: self.deadline)
+        switch step {
+        case .move(let item, let target, let precondition):
+            try await drive.move(ItemPath(from: item), to: target, precondition: precondition)
+        case .revert(let item, let version, let precondition):
+            let path = ItemPath(from: item)
+            try await drive.copyFile(path, version: version, to: path, precondition: precondition)
+        case .remove(let item, let precondition, _):
+            try await drive.delete(ItemPath(from: item), precondition: precondition)
+        }
+    }
+
+    /// Returns how many steps were refused and why, or `nil` if none was.
+    private static func summary(of refusals: [DriveRefusal: Int]) -> String? {
+        guard !refusals.isEmpty else { return nil }
+        var counts: [String: Int] = [:]
+        for (refusal, count) in refusals {
+            let reason =
+                switch refusal {
+                case .locked: "locked"
+                case .quotaExceeded, .trashFull: "out of space"
+                case .forbidden: "not permitted"
+                case _: "changed in the meantime"
+                }
+            counts[reason, default: 0] += count
+        }
+        let parts = counts.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
+        return "Some items were skipped: \(parts.joined(separator: ", ")). Rewind again to retry"
+    }
+}

@@ -1,0 +1,101 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// Rewinds a folder to an earlier time, and helps to choose that time.
+enum RewindOperations {
+    /// The memory for a plan of `RewindPlan.maxItems`, as far as one user's share allows.
+    private static let planBytes = 48 << 20
+
+    static func activity(_ request: FilesRequest) async throws(Refusal) {
+        let (file, rewind) = (try request.file, try self.rewind(request))
+        let activity = try await request.perform(as: .editor, on: file) { () throws(DriveError) in
+            try await rewind.activity()
+        }
+        let bursts = activity.bursts.map { burst -> JSONValue in
+            [
+                "first_at": .text(ISOTime.text(burst.first)),
+                "last_at": .text(ISOTime.text(burst.last)), "changes": .size(burst.count),
+            ]
+        }
+        await request.respond(
+            .ok, ["earliest": .text(ISOTime.text(activity.earliest)), "activity": .array(bursts)])
+    }
+
+    static func preview(_ request: FilesRequest) async throws(Refusal) {
+        let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
+        let start = try request.number("cursor", in: 0...Int(Int32.max), default: 0)
+        let preview = try await self.preview(to: request.parameter("to"), request)
+        let (plan, drive) = (preview.plan, try request.file.drive)
+        let top = FileDocument.path(ofFolder: preview.folder, in: drive)
+        func text(_ path: [ItemName]?) -> JSONValue {
+            path.map { .text(([top] + $0.map(\.description)).joined(separator: "/")) } ?? .null
+        }
+        let page = plan.changes.dropFirst(start).prefix(limit).map { change -> JSONValue in
+            [
+                "action": .text(self.name(of: change.kind)),
+                "id": .text(FileDocument.id(change.item, in: drive)),
+                "path": text(plan.path(of: change.item)),
+                "past_path": text(plan.pastPath(of: change.item)),
+            ]
+        }
+        let counts = RewindPlan.Change.Kind.allCases.map { kind in
+            Member(self.name(of: kind), .size(UInt64(plan.changes.count { $0.kind == kind })))
+        }
+        let next: JSONValue = start + limit < plan.changes.count ? .text("\(start + limit)") : .null
+        await request.respond(
+            .ok,
+            [
+                "counts": .object(counts), "may_evict_history": .bool(plan.mayEvictHistory),
+                "total": .size(UInt64(plan.changes.count)), "changes": .array(page),
+                "next_cursor": next,
+            ])
+    }
+
+    static func start(_ request: FilesRequest) async throws(Refusal) {
+        let time = try await request.document().text("to")
+        let preview = try await self.preview(to: time, request)
+        let (jobs, drive) = (try JobOperations.jobs(request), try request.file.drive)
+        let job = try await mappingErrors { () throws(DriveError) in
+            try await jobs.start(preview, in: drive)
+        }
+        await JobOperations.respond(started: job, request)
+    }
+
+    private static func rewind(_ request: FilesRequest) throws(Refusal) -> FolderRewind {
+        let file = try request.file
+        return FolderRewind(
+            DriveItem(file.path.start, in: file.drive), request.drives, for: try request.subject)
+    }
+
+    private static func preview(
+        to text: String?, _ request: FilesRequest
+    ) async throws(Refusal) -> FolderRewind.Preview {
+        guard let nanoseconds = text.flatMap({ ISOTime.nanoseconds(of: $0) }) else {
+            throw .invalid("to", "to must be a time such as 2026-11-20T09:00:00Z")
+        }
+        let (file, rewind) = (try request.file, try self.rewind(request))
+        try await request.memory.reserve(
+            forDocumentOf: 0, bufferBytes: self.planBytes, by: try request.user)
+        return try await request.perform(as: .editor, on: file) { () throws(DriveError) in
+            try await rewind.preview(to: Timestamp(milliseconds: nanoseconds / 1_000_000))
+        }
+    }
+
+    private static func name(of kind: RewindPlan.Change.Kind) -> String {
+        switch kind {
+        case .purged: "purged"
+        case .movedOut: "moved_out"
+        case .movedIn: "moved_in"
+        case .versionMissing: "version_missing"
+        case .olderVersion: "older_version"
+        case .restore: "restore"
+        case .move: "move"
+        case .revert: "revert"
+        case .remove: "remove"
+        }
+    }
+}

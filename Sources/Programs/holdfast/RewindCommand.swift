@@ -1,0 +1,104 @@
+import FileClient
+import Formats
+import IORuntime
+import Primitives
+import Settings
+
+/// `holdfast rewind`: returns a folder or a drive to an earlier time.
+enum RewindCommand {
+    static let subcommand = Subcommand(
+        name: "rewind", summary: TrashCommand.subcommand.summary,
+        help: """
+            Usage: holdfast rewind [PATH]
+                   holdfast rewind [PATH] --to TIME [--yes]
+
+            Return a folder, or your whole drive, to a time in the last 30 days. Deleted
+            files come back, moves, renames and edits are reversed, and newer files go to
+            the trash. Nothing is deleted permanently, and a rewind prints the command that
+            undoes it.
+
+            Without --to, list the recent activity: for each burst of changes, the time just
+            before it (UTC) and the number of changes. Without --yes, show what would change
+            and what can't be restored.
+
+              --to TIME          a time from that list, '2026-12-24 18:00' (UTC),
+                                 2026-12-24T18:00:00+01:00, or an age such as 90m or 2d
+              --yes              rewind. It continues on the server if you interrupt it
+
+            Connection options: holdfast help connection
+
+            """,
+        parser: ClientCommand.parser(
+            flags: ["yes"], values: ["to"], operands: 0...1, operandName: "PATH"),
+        run: { options, environment async throws(CommandError) in
+            var time: String?
+            if let text = options.value("to") {
+                time = try RewindCommand.time(text, now: environment.wallClock)
+            } else if options.flag("yes") {
+                throw .option("yes", requires: "--to")
+            }
+            let drives = try await ClientCommand.drives(options, environment, for: "rewind")
+            do throws(FileClientError) {
+                var path = options.operands.first
+                if path == nil { path = try await drives.names().first }
+                let folder = try await drives.existing(path ?? "")
+                let client = RewindClient(folder, drives)
+                if let time, options.flag("yes") {
+                    try await client.rewind(to: time) {
+                        ErrorLine.note("to undo: holdfast rewind \(folder.id) --to \($0) --yes")
+                    }
+                    OutputLine.write("rewound \(TransferText.printable(folder.path)) to \(time)")
+                } else if let time {
+                    try await RewindCommand.preview(client, to: time)
+                } else {
+                    try await RewindCommand.listActivity(client)
+                }
+                return ExitStatus.success
+            } catch { throw .transfer(error) }
+        })
+
+    private static func time(_ text: String, now: Timestamp) throws(CommandError) -> String {
+        if let seconds = DurationText.parse(text) {
+            return ISOTime.text(now + .seconds(-min(seconds, Int64(Int32.max))))
+        }
+        let time = String(text.map { $0 == " " ? "T" : $0 })
+        let forms = ["", "Z", ":00Z", "T00:00:00Z"].map { time + $0 }
+        guard let valid = forms.first(where: { ISOTime.nanoseconds(of: $0) != nil }) else {
+            throw .usage("invalid time '\(text)'; expected '2026-12-24 18:00' or an age such as 2h")
+        }
+        return valid
+    }
+
+    private static func listActivity(_ client: RewindClient) async throws(FileClientError) {
+        let rows = try await client.activity().map { burst in
+            let first = (ISOTime.nanoseconds(of: burst.time) ?? 0) / 1_000_000
+            return [ISOTime.text(Timestamp(milliseconds: first - 1)), "\(burst.changes)"]
+        }
+        Terminal.write(ListedRows.text(rows), to: .output)
+    }
+
+    private static let problems = [
+        "purged": "permanently deleted", "moved_out": "moved out of this folder",
+        "moved_in": "came from elsewhere, and stays", "version_missing": "version not available",
+        "older_version": "gets an earlier version",
+    ]
+
+    private static func preview(
+        _ client: RewindClient, to time: String
+    ) async throws(FileClientError) {
+        let (changes, total, mayEvict) = try await client.preview(to: time)
+        let rows = changes.map { change -> [String] in
+            let (now, then) = (change.path ?? "", change.pastPath ?? change.path ?? "")
+            if let problem = Self.problems[change.action] {
+                return ["warning", "\(then): \(problem)"]
+            }
+            return change.action == "move" ? ["move", "\(now) -> \(then)"] : [change.action, then]
+        }
+        Terminal.write(ListedRows.text(rows), to: .output)
+        if total > rows.count { OutputLine.write("and \(total - UInt64(rows.count)) more") }
+        if mayEvict {
+            ErrorLine.note("trash and versions are nearly full, so older ones may be evicted")
+        }
+        ErrorLine.note(rows.isEmpty ? "nothing has changed since then" : "add --yes to rewind")
+    }
+}

@@ -1,0 +1,115 @@
+import Formats
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Testing
+
+extension APIClient {
+    /// Returns a time that is well after all earlier changes, and well before all later ones.
+    fileprivate func moment() async throws -> String {
+        try await self.wait(.seconds(1))
+        let time = try await self.expect(201, "POST folders", ["path": "\(self.name)/\(self.name)"])
+        try await self.expect(200, "DELETE files/\(time.string("id"))")
+        try await self.wait(.seconds(2))
+        let created = ISOTime.nanoseconds(of: time.string("updated_at")) ?? 0
+        return ISOTime.text(Timestamp(milliseconds: created / 1_000_000 + 1_000))
+    }
+
+    fileprivate func startRewind(_ folder: String, to time: String) async throws -> APIResponse {
+        try await self.expect(202, "POST files/\(folder)/rewind", ["to": "\(time)"])
+    }
+
+    /// Waits until a job has finished or failed, and returns its state.
+    fileprivate func end(of job: APIResponse) async throws -> APIResponse {
+        let target = "jobs/\(job.string("id"))"
+        try await self.eventually { try await self.get(target).string("status") != "running" }
+        return try await self.get(target)
+    }
+}
+
+@Suite struct RewindTests {
+    @Test func `a rewind does what its preview says, and can be undone`() throws {
+        try APIClient.run { _, ben in
+            let file = try await ben.create("ben/docs/a", "good")
+            let gone = try await ben.create("ben/docs/b")
+            let (docs, time) = (try await ben.id("ben/docs"), try await ben.moment())
+            _ = try await ben.put("ben/docs/a", "encrypted")
+            try await ben.expect(200, "PATCH files/\(file)", ["name": "a.locked"])
+            try await ben.expect(200, "DELETE files/\(gone)")
+            try await ben.create("ben/docs/ransom")
+
+            let pages = try await ben.pages("files/\(docs)/rewind?to=\(time)&limit=3")
+            pages[0].has(["counts": ["restore": 1, "move": 1, "revert": 1, "remove": 1]]).has([
+                "changes": [
+                    ["action": "restore", "past_path": "ben/docs/b"],
+                    ["action": "move", "path": "ben/docs/a.locked", "past_path": "ben/docs/a"],
+                    ["action": "revert", "id": "\(file)"],
+                ]
+            ])
+            expectEqual(pages.last?.rows("changes", "action", "path"), ["remove ben/docs/ransom"])
+            try await ben.get("files/\(docs)/rewind/activity").has(["activity": [["changes": 4]]])
+
+            let job = try await ben.end(of: try await ben.startRewind(docs, to: time))
+            job.has(["kind": "rewind", "status": "finished", "items": 4, "total_items": 4])
+            expectEqual(try await ben.names(in: docs), ["a", "b"])
+            expectEqual(try await ben.content("ben/docs/a"), "good")
+
+            _ = try await ben.end(of: try await ben.startRewind(docs, to: job.string("undo_to")))
+            expectEqual(try await ben.names(in: docs), ["a.locked", "ransom"])
+            expectEqual(try await ben.content("ben/docs/a.locked"), "encrypted")
+        }
+    }
+
+    @Test func `a locked file is skipped and reported`() throws {
+        try APIClient.run { _, ben in
+            for name in ["a", "b"] { try await ben.create("ben/\(name)", "old") }
+            let time = try await ben.moment()
+            for name in ["a", "b"] { _ = try await ben.put("ben/\(name)", "new") }
+            try await DAVClient(ben, root: "/dav/ben/").lock("a")
+            try await ben.end(of: try await ben.startRewind("ben:1", to: time)).has([
+                "status": "failed", "items": 1, "total_items": 2,
+                "detail": "Some items were skipped: 1 locked. Rewind again to retry",
+            ])
+            expectEqual(try await ben.content("ben/a"), "new")
+            expectEqual(try await ben.content("ben/b"), "old")
+        }
+    }
+
+    @Test func `an editor can't go back to before the share, or into the future`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.create("ada/docs/a")
+            let (docs, early) = (try await ada.id("ada/docs"), try await ada.moment())
+            try await ada.grant("editor", on: docs, to: "ben")
+            let late = try await ada.moment()
+            try await ada.create("ada/docs/b")
+            for time in [early, "2200-01-01T00:00:00Z", "1900-01-01T00:00:00Z"] {
+                try await ben.expect(409, "GET files/\(docs)/rewind?to=\(time)").has([
+                    "code": "outside-history"
+                ])
+            }
+            try await ben.get("files/\(docs)/rewind?to=\(late)").has([
+                "changes": [["path": "\(docs)/b"]]
+            ])
+            try await ben.end(of: try await ben.startRewind(docs, to: late)).has([
+                "status": "finished"
+            ])
+            expectEqual(try await ada.names(in: docs), ["a"])
+        }
+    }
+
+    @Test func `another edge finishes the rewind of a crashed one`() throws {
+        try APIClient.run(nodeCount: 5) { _, ben in
+            try await ben.create("ben/keep")
+            let time = try await ben.moment()
+            try await ben.expect(200, "PUT archive/ben", body: tar((0..<200).map { "\($0)" }))
+            let job = try await ben.at(4).startRewind("ben:1", to: time)
+            ben.testbed[4].crash()
+            try await ben.startRewind("ben:1", to: time).has(["id": job.value("id")])
+            try await ben.expect(409, "POST files/ben:1/rewind", ["to": job.value("undo_to")])
+            try await ben.end(of: job).has([
+                "status": "finished", "items": 200, "undo_to": job.value("undo_to"),
+            ])
+            expectEqual(try await ben.names(in: "ben:1"), ["keep"])
+        }
+    }
+}

@@ -1,0 +1,37 @@
+"""`holdfast rewind`, and how synced folders follow it."""
+
+import shlex
+
+from cli.shell import FAILED, USAGE
+from cli.sync_device import sync
+
+
+def test_a_rewind_reverses_ransomware_on_all_devices_and_can_be_undone(laptop, desktop):
+    laptop.save({"docs/plan": "good", "docs/a": "first", "docs/b": "second", "old/note": "kept"})
+    sync(laptop, desktop)
+    good = laptop.files
+    time = laptop.api.send("POST", "folders", {"path": f"{laptop.name}/marker"})["updated_at"]
+
+    laptop.save({"docs/plan": "encrypted", "ransom/note": "pay"})
+    for source, target in [("docs/a", "swap"), ("docs/b", "docs/a"), ("swap", "docs/b")]:
+        (laptop / source).rename(laptop / target)
+    (laptop / "old/note").unlink()
+    sync(laptop, desktop)
+    bad = laptop.files
+
+    assert laptop.run("rewind").split()[0] < time  # The whole drive.
+    preview = [line.split()[0] for line in laptop.run("rewind", laptop.remote, "--to", time).splitlines()]
+    assert preview == ["restore", "move", "move", "revert", "remove"]
+    undo = laptop.stderr(0, "rewind", laptop.remote, "--to", time, "--yes").split("to undo: holdfast ")[1]
+    sync(laptop, desktop)
+    assert laptop.files == desktop.files == good
+
+    laptop.run(*shlex.split(undo))
+    sync(laptop, desktop)
+    assert laptop.files == desktop.files == bad
+
+
+def test_a_time_that_is_invalid_or_too_early_is_refused(ada):
+    assert "invalid time" in ada.stderr(USAGE, "rewind", "--to", "yesterday")
+    for time in ["31d", "2020-01-01 12:00"]:
+        assert "last 30 days" in ada.stderr(FAILED, "rewind", "--to", time)
