@@ -1341,36 +1341,114 @@ paths:
                           properties:
                             file: {$ref: "#/components/schemas/File"}
         default: {$ref: "#/components/responses/Problem"}
-  /v1/recent:
+  /v1/search:
     get:
-      summary: List a drive's recently stored files, newest first. Drive managers only
+      summary: Search the user's drive, shares and team drives by name, type and date
+      description: |
+        Recent files are `type=file&order=updated`, and photos are `type=image,video&order=taken`.
+        Declined shares and the trash are left out.
       parameters:
-        - {name: drive, in: query, schema: {type: string}, description: Defaults to the user's own drive}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
+        - name: q
+          in: query
+          schema: {type: string, maxLength: 255}
+          description: Words that the name must contain, in any order. Case and accents are ignored
+        - name: type
+          in: query
+          schema: {type: string}
+          description: >
+            A comma-separated list of folder, file (all but folders), image, video, audio, pdf, document,
+            spreadsheet, presentation, archive and other
+          example: image,video
+        - name: order
+          in: query
+          schema: {type: string, enum: [relevance, modified, updated, taken], default: relevance}
+          description: >
+            Newest first by `modified_at`, `updated_at` or `taken_at`. `relevance` puts whole names first, then
+            beginnings of words, and sorts each by `modified_at`
+        - {name: after, in: query, schema: {type: string, format: date-time}, description: The order's date is at or after this}
+        - {name: before, in: query, schema: {type: string, format: date-time}, description: The order's date is before this}
+        - {name: folder, in: query, schema: {type: string}, description: Search only below the folder with this ID}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
-          description: The files, except deleted ones
+          description: One page of results. All pages but the last are full
           content:
             application/json:
               schema:
                 type: object
-                required: [files]
+                required: [files, total, next_cursor, unavailable, indexing]
+                properties:
+                  files:
+                    type: array
+                    items:
+                      allOf:
+                        - {$ref: "#/components/schemas/File"}
+                        - type: object
+                          properties:
+                            taken_at:
+                              type: string
+                              description: With `order=taken`. It is `modified_at` if the date taken is unknown
+                  total: {type: integer, description: The number of results on all pages}
+                  next_cursor: {type: string, nullable: true}
+                  unavailable:
+                    type: array
+                    items: {type: string}
+                    description: The drives that are missing from the results, or the teams whose drives couldn't be listed
+                  indexing:
+                    type: array
+                    items: {type: string}
+                    description: Those in `unavailable` whose index is being built. Repeat the request to continue
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/favorites:
+    get:
+      summary: List the user's favorites, newest first
+      responses:
+        "200":
+          description: The favorites that the user can open and that aren't in the trash
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [files, unavailable]
                 properties:
                   files: {type: array, items: {$ref: "#/components/schemas/File"}}
+                  unavailable: {type: array, items: {type: string}, description: The drives that didn't answer}
         default: {$ref: "#/components/responses/Problem"}
-  /v1/search:
-    get:
-      summary: Search for files and folders by a substring of their name, ignoring case
-      parameters:
-        - {name: q, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 255}}
-        - name: folder
-          in: query
-          schema: {type: string}
-          description: The ID of the folder to search. Defaults to the user's own drive
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
-        - {$ref: "#/components/parameters/cursor"}
+  /v1/favorites/{id}:
+    parameters: [{$ref: "#/components/parameters/id"}]
+    put:
+      summary: Add a file or folder to the user's favorites, of which there may be 1,000
       responses:
-        "200": {$ref: "#/components/responses/Files"}
+        "204": {description: Added}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: Remove a file or folder from the user's favorites
+      responses:
+        "204": {description: Removed}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/activity:
+    parameters: [{$ref: "#/components/parameters/id"}]
+    get:
+      summary: List the latest changes to a file or folder since the user got access, newest first
+      responses:
+        "200":
+          description: At most 50 changes of the last 90 days. Older ones may be missing in a busy drive
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [entries]
+                properties:
+                  entries:
+                    type: array
+                    items:
+                      type: object
+                      required: [time, action, username]
+                      properties:
+                        time: {type: string, format: date-time}
+                        action: {type: string, enum: [created, changed, renamed, moved, deleted, restored]}
+                        username: {type: string}
         default: {$ref: "#/components/responses/Problem"}
   /v1/folders:
     post:

@@ -20,6 +20,21 @@ package enum FoldedName {
         text.utf8.allSatisfy { $0 < 0x80 } ? Array(text.utf8) : Self.nfc(text).flatMap(\.utf8)
     }
 
+    /// Returns the UTF-8 of a name as search compares it: after NFKD and full case folding, and
+    /// without diacritics. It is never stored, so it may change.
+    package static func withoutAccents(_ text: String) -> [UInt8] {
+        guard text.utf8.contains(where: { $0 >= 0x80 }) else { return Self.of(text) }
+        let options = UTF8PROC_DECOMPOSE.rawValue | UTF8PROC_COMPAT.rawValue
+        return Self.decompose(Array(text.utf8), options | UTF8PROC_CASEFOLD.rawValue)
+            .filter { !(0x300...0x36f).contains($0) }.compactMap { Unicode.Scalar(UInt32($0)) }
+            .flatMap { (Self.plainSpellings[$0] ?? String($0)).utf8 }
+    }
+
+    /// Characters that Unicode doesn't decompose, as they are typed on other keyboards.
+    private static let plainSpellings: [Unicode.Scalar: String] = [
+        "æ": "ae", "đ": "d", "ð": "d", "ı": "i", "ł": "l", "ø": "o", "œ": "oe", "’": "'",
+    ]
+
     private static func nfc(_ text: String) -> [Unicode.Scalar] {
         // utf8proc 2.8 drops U+11A7 after a Hangul syllable. It combines with nothing.
         text.unicodeScalars.split(separator: "\u{11A7}", omittingEmptySubsequences: false)
@@ -28,13 +43,18 @@ package enum FoldedName {
     }
 
     private static func compose(_ bytes: [UInt8]) -> [Unicode.Scalar] {
-        let options = utf8proc_option_t(UTF8PROC_STABLE.rawValue | UTF8PROC_COMPOSE.rawValue)
-        let capacity = utf8proc_decompose(bytes, bytes.count, nil, 0, options)
-        invariant(capacity >= 0, "a String is valid UTF-8")
-        var scalars = [Int32](repeating: 0, count: capacity)
-        utf8proc_decompose(bytes, bytes.count, &scalars, capacity, options)
-        let count = utf8proc_normalize_utf32(&scalars, capacity, options)
+        let options = UTF8PROC_STABLE.rawValue | UTF8PROC_COMPOSE.rawValue
+        var scalars = Self.decompose(bytes, options)
+        let count = utf8proc_normalize_utf32(&scalars, scalars.count, utf8proc_option_t(options))
         return scalars.prefix(count).compactMap { Unicode.Scalar(UInt32($0)) }
+    }
+
+    private static func decompose(_ bytes: [UInt8], _ options: UInt32) -> [Int32] {
+        let count = utf8proc_decompose(bytes, bytes.count, nil, 0, utf8proc_option_t(options))
+        invariant(count >= 0, "a String is valid UTF-8")
+        var scalars = [Int32](repeating: 0, count: count)
+        utf8proc_decompose(bytes, bytes.count, &scalars, count, utf8proc_option_t(options))
+        return scalars
     }
 
     /// Maps to upper case and back to lower case, skipping mappings to several characters.

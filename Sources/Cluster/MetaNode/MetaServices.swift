@@ -22,4 +22,5 @@ struct MetaServices: Sendable {
     let groupTable: @Sendable () -> GroupTable?
     let clock: ClockView
     let logger: Logger
+    let searches: Searches
 }

@@ -47,6 +47,9 @@ package struct MetaSettings: Sendable {
     /// How often a leader checks for master key rotation work.
     package var masterKeyPeriod: Duration = .seconds(2)
     package var disk = DiskSpaceSettings()
+    /// The memory for search indexes, which take about 110 bytes per name.
+    package var searchIndexBytes = Self.defaultSearchIndexBytes
+    package static let defaultSearchIndexBytes = 512 << 20
 
     /// The size of the block cache that all states share. A read that hits it is answered on the
     /// event loop.

@@ -84,7 +84,10 @@ extension FilesRoute {
         .init(.get, "changes", ChangeOperations.list),
         .init(.get, "notifications", NotificationOperations.wait),
         .init(.get, "search", SearchOperations.search),
-        .init(.get, "recent", RecentOperations.list),
+        .init(.get, "favorites", for: .allFiles, FavoriteOperations.list),
+        .init(.put, "favorites/{}", for: .allFiles, FavoriteOperations.add),
+        .init(.delete, "favorites/{}", for: .allFiles, FavoriteOperations.remove),
+        .init(.get, "files/{}/activity", AuditOperations.listActivity),
 
         .init(.get, "files/{}/grants", GrantOperations.list),
         .init(.post, "files/{}/grants", GrantOperations.set),

@@ -66,13 +66,6 @@ extension Item {
     /// The item's ETag: its number and last change, a pair that never repeats. A folder's ETag
     /// changes whenever anything below it does.
     package var etag: String { "\(self.number)-\(self.change)" }
-
-    /// The modification time reported by the client, or else the time when the item was stored.
-    package var modified: Timestamp {
-        guard let file = self.file else { return self.updated }
-        guard let nanoseconds = file.details.modifiedNanoseconds else { return file.head.modified }
-        return Timestamp(milliseconds: nanoseconds / 1_000_000)
-    }
 }
 
 extension ObjectHead {

@@ -31,6 +31,7 @@ package struct NodeOptions: Sendable {
     package var slotMoves = SlotMoveSettings()
     package var placement = PlacementSettings()
     package var disk = DiskSpaceSettings()
+    package var searchIndexBytes = MetaSettings.defaultSearchIndexBytes
     package var janitor = JanitorSettings()
     package var backups = BackupSchedule()
     /// The size at which the chunk store starts a new segment.

@@ -91,7 +91,7 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let diskCache = Self(
-        topic: "node-cache", title: "Disk cache",
+        topic: "node-cache", title: "Disk cache and search index",
         settings: [
             .directory(
                 "cache-dir", \.access.diskCache.directory,
@@ -101,6 +101,9 @@ package struct NodeSettingGroup: Sendable {
             .size(
                 "cache-size", \.access.diskCache.capacityBytes,
                 "The disk cache's size limit; 0 turns it off. It shrinks if the disk fills."),
+            .mebibytes(
+                "search-index-mib", 1...65_536, \.searchIndexBytes,
+                "A meta node's memory for search indexes. A million names need about 110."),
         ])
 
     private static let proxy = Self(

@@ -37,6 +37,7 @@ extension NodeStartup {
         settings.slotMoves = self.options.slotMoves
         settings.placement = self.options.placement
         settings.disk = self.options.disk
+        settings.searchIndexBytes = self.options.searchIndexBytes
         do throws(MetaError) {
             return try await MetaNode.open(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,

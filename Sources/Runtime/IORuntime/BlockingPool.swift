@@ -104,6 +104,7 @@ extension BlockingLane {
         case .cache: "cache"
         case .metadata: "metadata"
         case .scan: "scan"
+        case .search: "search"
         case .log: "log"
         case .compute: "compute"
         }
@@ -114,6 +115,7 @@ extension BlockingLane {
         case .disk, .cache: Self.diskThreads
         case .metadata: Self.metadataThreads
         case .scan: Self.scanThreads
+        case .search: 1
         case .log: Self.logThreads
         case .compute: Self.computeThreads
         }

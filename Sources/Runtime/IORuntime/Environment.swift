@@ -79,6 +79,8 @@ package enum BlockingLane: Sendable, CaseIterable {
     case metadata
     /// Queries that scan many rows. However slow they are, they must not delay applying the log.
     case scan
+    /// Searches, which must not delay listings.
+    case search
     /// Synced writes of the Raft log, which must never queue behind other work.
     case log
     /// CPU-heavy work, such as hashing and encrypting large bodies.

@@ -15,6 +15,7 @@ package final class RealEnvironment: Environment {
     private let cache: BlockingPool
     private let metadata: BlockingPool
     private let scan: BlockingPool
+    private let search: BlockingPool
     private let raftLog: BlockingPool
     private let compute: BlockingPool
     private let listeners = ListenerRegistry()
@@ -32,6 +33,7 @@ package final class RealEnvironment: Environment {
         self.cache = BlockingPool(lane: .cache)
         self.metadata = BlockingPool(lane: .metadata)
         self.scan = BlockingPool(lane: .scan)
+        self.search = BlockingPool(lane: .search)
         self.raftLog = BlockingPool(lane: .log)
         self.compute = BlockingPool(lane: .compute)
     }
@@ -40,7 +42,8 @@ package final class RealEnvironment: Environment {
     package func stop() {
         for loop in self.epollLoops { loop.stop() }
         for pool in [
-            self.disk, self.cache, self.metadata, self.scan, self.raftLog, self.compute,
+            self.disk, self.cache, self.metadata, self.scan, self.search, self.raftLog,
+            self.compute,
         ] {
             pool.stop()
         }
@@ -81,6 +84,7 @@ package final class RealEnvironment: Environment {
         case .cache: await self.cache.run(work)
         case .metadata: await self.metadata.run(work)
         case .scan: await self.scan.run(work)
+        case .search: await self.search.run(work)
         case .log: await self.raftLog.run(work)
         case .compute: await self.compute.run(work)
         }

@@ -9,6 +9,10 @@ export {ActivityView} from "./views/activity.js";
 
 export {ClusterView} from "./views/cluster.js";
 
+export {showDetails} from "./files/details.js";
+
+export {FavoritesView, RecentView, SearchView} from "./views/results.js";
+
 export {showRewind} from "./files/rewind.js";
 
 export {TeamsView} from "./views/teams.js";

@@ -136,6 +136,8 @@ enum DriveSamples {
             AnyCommand(
                 SetMounts(
                     [], of: ada, replacing: MountTable(revision: revision, mounts: [self.mount]))),
+            AnyCommand(
+                ChangeFavorites(of: ada, adding: self.mount.item, removing: [self.mount.item])),
             AnyCommand(SetProperties([1, 2], of: deep, in: drive, by: subject)),
             AnyCommand(
                 SetFileMetadata(
@@ -331,7 +333,8 @@ enum DriveSamples {
         AnyQuery(
             HistoryQuery(below: .root, since: Timestamp(milliseconds: 5), in: drive, for: ada)),
         AnyQuery(TreeQuery(below: deep, in: drive, for: ada)),
-        AnyQuery(SearchQuery(for: [1], below: deep, in: drive, for: ada)),
+        AnyQuery(SearchQuery(SearchTerms("a"), below: [.root], in: drive, for: ada)),
+        AnyQuery(FavoritesQuery(of: ada)), AnyQuery(ActivityQuery(of: mount.item, for: ada)),
         AnyQuery(GrantsQuery(on: deep, in: drive, for: ada)),
         AnyQuery(GrantsQuery(on: nil, in: drive, for: ada)),
         AnyQuery(SharesQuery(with: ada, after: DriveItem(.root, in: drive))),
@@ -399,10 +402,9 @@ enum DriveSamples {
                     HistoryQuery(
                         below: .root, since: Timestamp(milliseconds: 5), in: world.drive, for: ada)),
                 AnyQuery(TreeQuery(below: path(""), in: world.drive, for: ada, limit: 1)),
-                AnyQuery(
-                    SearchQuery(
-                        for: FoldedName.of("B"), below: path(""), in: world.drive, for: ada,
-                        limit: 1)),
+                AnyQuery(SearchQuery(SearchTerms("B"), below: [.root], in: world.drive, for: ada)),
+                AnyQuery(FavoritesQuery(of: ada)),
+                AnyQuery(ActivityQuery(of: DriveItem(.root, in: world.drive), for: ada)),
                 AnyQuery(GrantsQuery(on: nil, in: world.drive, for: ada)),
                 AnyQuery(SharesQuery(with: ada)),
                 AnyQuery(DriveLinkQuery(UsersTests.token(3), in: ada.slot)),

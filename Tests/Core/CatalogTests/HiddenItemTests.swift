@@ -22,21 +22,18 @@ import Testing
         }
         try world.change(world.put(path("open/a"), createsParents: true))
         try self.share("open", world, as: .viewer)
-        func search(
+        func tree(
             _ folder: String, as user: UserName, from start: [TreePosition], limit: Int
-        ) throws -> SearchPage {
-            unwrap(
-                try world.ask(
-                    SearchQuery(
-                        for: [], below: path(folder), in: world.drive, for: user, start: start,
-                        limit: limit)
-                ).found)
+        ) throws -> TreePage {
+            let query = TreeQuery(
+                below: path(folder), in: world.drive, for: user, start: start, limit: limit)
+            return unwrap(try world.ask(query).found)
         }
         // The first page ends in the folder "secret".
-        let start = try search("secret", as: ada, from: [], limit: 1).next
+        let start = try tree("secret", as: ada, from: [], limit: 1).next
         #expect(!start.isEmpty)
         #expect(
-            try search("open", as: self.bob, from: start, limit: 9).items.map(\.item.name)
+            try tree("open", as: self.bob, from: start, limit: 9).items.map(\.name)
                 == [name("a")])
 
         func changes(

@@ -220,32 +220,4 @@ import Testing
         _ = try change(by: ada)
         #expect(try world.ask(DriveLinkQuery(token, in: ada.slot)).found?.terms.role == .editor)
     }
-
-    @Test func `a search finds parts of names below a folder, page by page`() throws {
-        let world = try DriveWorld()
-        let paths = ["Berg/Tal", "Berg/tief/TALWEG", "Berg/x", "Total", "a/b/c"]
-        for file in paths { try world.change(world.put(path(file), createsParents: true)) }
-        func search(_ text: String, below folder: String) throws -> Set<String> {
-            var found: Set<String> = []
-            var start: [TreePosition] = []
-            repeat {
-                let page = unwrap(
-                    try world.ask(
-                        SearchQuery(
-                            for: FoldedName.of(text), below: path(folder), in: world.drive,
-                            for: ada, start: start, limit: 1)
-                    ).found)
-                for place in page.items {
-                    let names = place.folders.map(\.name) + [place.item.name]
-                    #expect(
-                        found.insert(names.map(\.description).joined(separator: "/")).inserted)
-                }
-                start = page.next
-            } while !start.isEmpty
-            return found
-        }
-        #expect(try search("tal", below: "") == ["Berg/Tal", "Berg/tief/TALWEG", "Total"])
-        #expect(try search("TAL", below: "Berg") == ["Berg/Tal", "Berg/tief/TALWEG"])
-        #expect(try search("none", below: "") == [])
-    }
 }

@@ -227,6 +227,7 @@ struct SlotMoveGroups {
             RecordJob(
                 DriveSamples.job(of: Self.user, UInt64(folder.utf8.count)),
                 known: Timestamp(milliseconds: 0)))
+        try world.send(ChangeFavorites(of: Self.user, adding: DriveSamples.mount.item))
         let mounts = unwrap(try world.ask(MountsQuery(of: Self.user)).found)
         try world.send(SetMounts([DriveSamples.mount], of: Self.user, replacing: mounts))
         try world.send(

@@ -25,7 +25,8 @@ import Testing
             try await ben.expect(200, "PUT archive/ben/notes", body: tar(["a", "in/b", "in/c"]))
             try await ben.create("ben/notes/last")
             try await ben.put("ben/notes/in/c", "new")
-            let recent = try await ben.at(2).get("recent?limit=5").rows("files", "path")
+            let recent = try await ben.at(2).get("search?type=file&order=updated").rows(
+                "files", "path")
             expectEqual(recent.prefix(2), ["ben/notes/in/c", "ben/notes/last"])
             expectEqual(Set(recent.dropFirst(2).prefix(2)), ["ben/notes/a", "ben/notes/in/b"])
             expectEqual(recent.dropFirst(4), ["ben/first"])

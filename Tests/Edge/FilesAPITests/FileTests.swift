@@ -156,14 +156,6 @@ import Testing
         }
     }
 
-    @Test func `search ignores case, and needs a query`() throws {
-        try APIClient.run { _, ben in
-            try await ben.create("ben/secret/plans/a.txt")
-            try await ben.get("search?q=PLAN").has(["files": [["path": "ben/secret/plans"]]])
-            try await ben.expect(400, "GET search?q=").has(["field": "q"])
-        }
-    }
-
     @Test func `an administrator sees nothing of another user's drive`() throws {
         try APIClient.run { ada, ben in
             try await ben.expect(200, "DELETE files/\(try await ben.create("ben/deleted"))")

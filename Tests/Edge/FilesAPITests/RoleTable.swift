@@ -43,6 +43,7 @@ enum RoleTable {
     static let members = [401, 404, 404, 200, 404, 404, 404, 200, 200, 403, 403]
     static let leaders = [401, 403, 403, 200, 403, 403, 403, 403, 200, 403, 403]
     static let viewers = [401, 200, 404, 404, 200, 200, 404, 200, 200, 200, 404]
+    static let unscopedViewers = [401, 200, 404, 404, 200, 200, 404, 200, 200, 403, 403]
     static let uploaders = [401, 200, 404, 404, 403, 200, 200, 403, 200, 403, 404]
     static let editors = [401, 200, 404, 404, 403, 200, 404, 403, 200, 403, 404]
     static let unscopedEditors = [401, 200, 404, 404, 403, 200, 404, 403, 200, 403, 403]
@@ -132,7 +133,10 @@ enum RoleTable {
         Row("GET tree/<root>", viewers),
         Row("GET changes?folder=<root>", viewers),
         Row("GET notifications?wait=0", signedIn),
-        Row("GET recent?drive=<drive>", managers),
+        Row("GET favorites", unscoped),
+        Row("PUT favorites/<file>", unscopedViewers, 204),
+        Row("DELETE favorites/<file>", unscoped, 204),
+        Row("GET files/<file>/activity", viewers),
         Row("GET search?q=f&folder=<root>", viewers),
         Row("GET audit?drive=<drive>", managers),
     ]

@@ -94,6 +94,19 @@ import Testing
         }
     }
 
+    @Test func `a viewer's favorite is their own, and the files API lists it`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            let (phone, file) = (try await dora.signIn(.android), "Trip (carl)/a.png")
+            try await carl.create("Trip/", "Trip/a.png")
+            try await carl.share("Trip", with: dora, as: "viewer")
+            try await dora.api.eventually { try await phone.status("HEAD \(file)") == 200 }
+            try await phone.patch(file, "<oc:favorite>1</oc:favorite>")
+            expectEqual(try await Self.favorites(phone, .android).map(\.path), [file])
+            try await dora.api.get("favorites").has(["files": [["name": "a.png"]]])
+            expectEqual(try await Self.favorites(carl, .android).map(\.path), [])
+        }
+    }
+
     @Test(arguments: MobileApp.allCases)
     func `the gallery finds the newest images between two dates`(app: MobileApp) throws {
         try DAVClient.run(.nextcloud) { dora, _ in

@@ -98,8 +98,8 @@ def test_the_viewer_steps_through_images_and_history_leads_back_through_folders(
 @pytest.mark.long
 def test_a_search_result_can_be_deleted_and_restored(ada):
     expect(ada.link("trip")).to_be_visible()
-    ada.field("Search this folder").fill("beach 2")
-    ada.open("Search all files for “beach 2”")
+    ada.field("Search files").fill("2 béach")
+    ada.key("Enter")
     expect(ada.link("beach 2.png")).to_be_visible()
     ada.expect_accessible()
     ada.select("beach 2.png")

@@ -1,7 +1,6 @@
 """Restoring what a program has deleted by mistake, and working with thousands of files."""
 
 import io
-import re
 import subprocess
 import tarfile
 
@@ -83,9 +82,9 @@ def test_a_search_says_that_it_is_truncated_and_keeps_its_selection_while_files_
     count = sum("1" in str(number) for number in range(2_200))
     ada = sign_in(user)
     ada.page.evaluate("location.hash = '#/search/1'")
-    expect(ada.text(re.compile(r"^Showing the first \d{3} results"))).to_be_visible()
+    expect(ada.text(f"Showing 200 of {count:,} results")).to_be_visible()
     ada.expect_accessible()
-    ada.press("Show all")
+    ada.press("Show more")
     expect(ada.text(f"{count:,} results", exact=True)).to_be_visible()
     ada.key("Control+a")
     user.send("PUT", f"content/{user.name}/1 more", b"x", status=201)

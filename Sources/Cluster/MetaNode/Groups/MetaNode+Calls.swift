@@ -214,18 +214,30 @@ extension MetaNode {
             self.counters.queriesFromCache.add()
             return .success(.answer(answer, applied: reached))
         }
-        let lane: BlockingLane = query.rules.mayAnswerFromMemory ? .metadata : .scan
-        let answer = await self.environment.blocking(lane) {
-            () -> Result<QueryResponse, StoreError> in
-            do throws(StoreError) {
-                return .success(.answer(try state.answer(query), applied: reached))
-            } catch { return .failure(error) }
-        }
+        let answer = await self.read(query, from: state, reached: reached)
         guard case .failure = answer, let current = self.states[state.group],
             current.generation > state.generation,
             current.feed.through ?? .zero >= reached
         else { return answer }
         return await self.answer(query, from: current, reached: reached)
+    }
+
+    private nonisolated func read(
+        _ query: AnyQuery, from state: GroupState, reached: LogIndex
+    ) async -> Result<QueryResponse, StoreError> {
+        do throws(StoreError) {
+            if let search = query.query as? SearchQuery {
+                let answer = try await self.services.searches.answer(
+                    search, from: state, in: self.environment)
+                return .success(
+                    answer.map { .answer($0, applied: reached) } ?? .refused(.overloaded))
+            }
+            let lane: BlockingLane = query.rules.mayAnswerFromMemory ? .metadata : .scan
+            let answer = try await self.environment.blocking(lane) { () throws(StoreError) in
+                try state.answer(query)
+            }
+            return .success(.answer(answer, applied: reached))
+        } catch { return .failure(error) }
     }
 
     private func refusalUnlessLeading(_ group: GroupID) -> GroupRefusal? {

@@ -93,6 +93,13 @@ package struct Item: Equatable, Sendable {
         if case .folder(let sums) = self.content { sums } else { nil }
     }
 
+    /// The modification time reported by the client, or else the time when the item was stored.
+    package var modified: Timestamp {
+        guard let file = self.file else { return self.updated }
+        guard let nanoseconds = file.details.modifiedNanoseconds else { return file.head.modified }
+        return Timestamp(milliseconds: nanoseconds / 1_000_000)
+    }
+
     package var isFolder: Bool { self.sums != nil }
     package var isPresent: Bool { self.state == .present }
 

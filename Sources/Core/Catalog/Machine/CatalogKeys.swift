@@ -70,6 +70,7 @@ package enum CatalogKeys {
         case twoFactor = 0x6c
         case driveJob = 0x6d
         case mounts = 0x6e
+        case favorites = 0x87
         case thumbnail = 0x6f
         case itemLocks = 0x70
         case expiry = 0x63

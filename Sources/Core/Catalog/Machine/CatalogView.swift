@@ -49,14 +49,25 @@ package struct CatalogView: Sendable {
     /// Answers a query from this view. Only a slot's owner answers for it, so a caller with a stale
     /// group table gets `.slotNotOwned` instead of stale data.
     package func answer(_ query: AnyQuery) throws(StoreError) -> CatalogAnswer {
-        if let slot = query.slot {
-            switch try self.ownership(of: slot) {
-            case .owned: break
-            case .released(let epoch, _): return .slotNotOwned(epoch)
-            case nil: return .slotNotOwned(Epoch(0))
-            }
-        }
+        if let refusal = try self.refusal(for: query.slot) { return refusal }
         return try query.query.anyAnswer(from: self)
+    }
+
+    /// Answers a search, and keeps the drive's index in `cache`.
+    package func answer(
+        _ query: SearchQuery, using cache: inout SearchCache
+    ) throws(StoreError) -> CatalogAnswer {
+        if let refusal = try self.refusal(for: query.slot) { return refusal }
+        return SearchQuery.erase(try query.answer(from: self, using: &cache))
+    }
+
+    private func refusal(for slot: Slot?) throws(StoreError) -> CatalogAnswer? {
+        guard let slot else { return nil }
+        switch try self.ownership(of: slot) {
+        case .owned: return nil
+        case .released(let epoch, _): return .slotNotOwned(epoch)
+        case nil: return .slotNotOwned(Epoch(0))
+        }
     }
 
     package var users: UsersView { UsersView(self) }

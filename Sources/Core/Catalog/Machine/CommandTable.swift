@@ -86,6 +86,7 @@ package enum CommandTable {
         SaveFile.self,
         CreateFolder.self,
         SetProperties.self,
+        ChangeFavorites.self,
         SetFileMetadata.self,
         MoveItem.self,
         CopyFile.self,

@@ -83,7 +83,11 @@ extension Query {
     fileprivate func isEqual(to other: any Query) -> Bool { (other as? Self) == self }
 
     func anyAnswer(from view: CatalogView) throws(StoreError) -> CatalogAnswer {
-        switch try self.answer(from: view) {
+        Self.erase(try self.answer(from: view))
+    }
+
+    static func erase(_ result: QueryResult<Answer>) -> CatalogAnswer {
+        switch result {
         case .found(let answer): .found(AnyAnswer(answer, to: Self.self))
         case .absent: .absent
         case .noSuchBucket: .noSuchBucket

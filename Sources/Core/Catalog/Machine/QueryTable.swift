@@ -44,6 +44,8 @@ package enum QueryTable {
         HistoryQuery.self,
         FileVersionsQuery.self,
         SearchQuery.self,
+        FavoritesQuery.self,
+        ActivityQuery.self,
         LocksQuery.self,
         FileUploadQuery.self,
         FileUploadsQuery.self,

@@ -84,6 +84,7 @@ package enum RowSchema {
         case .twoFactor: TwoFactor.self
         case .driveJob: DriveJob.self
         case .mounts: MountTable.self
+        case .favorites: Favorites.self
         case .bucketUsage: BucketUsage.self
         case .bucketCharges: BucketCharges.self
         case .thumbnail: ThumbnailRow.self

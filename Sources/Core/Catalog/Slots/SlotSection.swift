@@ -46,6 +46,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         UploadReceiptRows.self,
         LockRows.self,
         FenceRows.self,
+        FavoriteRows.self,
     ]
 
     package let rawValue: UInt8

@@ -46,6 +46,20 @@ enum AuditOperations {
             ]))
     }
 
+    /// Lists who changed an item and when. Addresses and former locations are for managers only.
+    static func listActivity(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        let entries = try await request.query(
+            ActivityQuery(of: DriveItem(file.path.start, in: file.drive), for: try request.subject))
+        let documents = entries.map { entry -> JSONValue in
+            [
+                "time": .text(ISOTime.text(entry.time)), "action": .text("\(entry.action)"),
+                "username": .text(entry.user.text),
+            ]
+        }
+        await request.respond(.ok, ["entries": .array(documents)])
+    }
+
     private static func isAboutAccount(_ request: FilesRequest) throws(Refusal) -> Bool {
         switch request.parameter("about") {
         case nil: return false

@@ -4,30 +4,88 @@ import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
+import Wire
 
-/// Finds files and folders by a substring of their names.
+/// Finds files and folders by name, type and date. Recent files and photos are searches too.
 enum SearchOperations {
     static func search(_ request: FilesRequest) async throws(Refusal) {
-        let subject = try request.subject
-        let part = request.parameter("q") ?? ""
-        let text = FoldedName.of(part)
-        guard (1...CatalogLimits.itemNameBytes.upperBound).contains(part.utf8.count),
-            (1...CatalogLimits.itemKeyBytes.upperBound).contains(text.count)
-        else { throw .invalid("q", "q must be 1 to 255 bytes long") }
-        var folder = FileReference(subject.user.drive, ItemPath())
+        let terms = try self.terms(of: request)
+        var search = DriveSearch(terms, for: try request.subject, request.drives)
+        search.after = try self.position(of: request)
+        search.limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
+        let page: DriveSearch.Page
         if let id = request.parameter("folder") {
-            folder = try FileReference(id: id, field: "folder")
+            let folder = try FileReference(id: id, field: "folder")
+            page = try await mappingErrors { () throws(DriveError) in
+                try await search.page(
+                    below: DriveItem(folder.path.start, in: folder.drive),
+                    deadline: request.deadline)
+            }
+        } else {
+            page = await search.page(deadline: request.deadline)
         }
-        let query = SearchQuery(
-            for: text, below: folder.path, in: folder.drive, for: subject,
-            start: try TreeCursor.positions(of: request),
-            limit: try request.number("limit", in: 1...CatalogLimits.listPage, default: 100))
-        let page = try await request.query(query)
+        let last = page.hasMore ? page.results.last?.position : nil
         await request.respond(
             .ok,
-            .object([
-                Member("files", .array(page.items.map { FileDocument.make($0, in: folder.drive) })),
-                Member("next_cursor", TreeCursor.value(page.next)),
-            ]))
+            [
+                "files": .array(page.results.map { self.describe($0, in: terms.order) }),
+                "total": .integer(page.total),
+                "next_cursor": last.map { .text(Base64.encodeForURL($0.encoded)) } ?? .null,
+                "unavailable": self.names(of: page.unavailable),
+                "indexing": self.names(of: page.indexing),
+            ])
+    }
+
+    static func names(of drives: Set<BucketName>) -> JSONValue {
+        .array(drives.sorted().map { .text($0.text) })
+    }
+
+    private static func describe(_ result: SearchResult, in order: SearchTerms.Order) -> JSONValue {
+        let document = FileDocument.make(result.place, in: result.position.drive)
+        guard order == .taken, case .object(let members) = document else { return document }
+        return .object(members + [Member("taken_at", .text(ISOTime.text(result.position.date)))])
+    }
+
+    private static func terms(of request: FilesRequest) throws(Refusal) -> SearchTerms {
+        var terms = SearchTerms(request.parameter("q") ?? "")
+        guard terms.text.utf8.count <= SearchTerms.maxTextBytes else {
+            throw .invalid("q", "q must be at most \(SearchTerms.maxTextBytes) bytes long")
+        }
+        var types: Set<ItemType> = []
+        for name in request.parameter("type")?.splitBytes(separator: ",") ?? [] {
+            let named = ItemType.allCases.filter {
+                name == "file" ? $0 != .folder : name == "\($0)"
+            }
+            guard !named.isEmpty else {
+                let all = ItemType.allCases.map { "\($0)" }.joined(separator: ", ")
+                throw .invalid("type", "type must be a list of file, \(all)")
+            }
+            types.formUnion(named)
+        }
+        terms.types = ItemType.allCases.filter(types.contains)
+        terms.from = try self.time("after", of: request)
+        terms.until = try self.time("before", of: request)
+        let name = request.parameter("order") ?? "relevance"
+        guard let order = SearchTerms.Order.allCases.first(where: { name == "\($0)" }) else {
+            throw .invalid("order", "order must be relevance, modified, updated or taken")
+        }
+        terms.order = order
+        return terms
+    }
+
+    private static func time(_ name: String, of request: FilesRequest) throws(Refusal) -> Timestamp?
+    {
+        guard let text = request.parameter(name) else { return nil }
+        guard let nanoseconds = ISOTime.nanoseconds(of: text) else {
+            throw .invalid(name, "\(name) must be a time such as 2026-12-24T18:00:00Z")
+        }
+        return Timestamp(milliseconds: nanoseconds / 1_000_000)
+    }
+
+    private static func position(of request: FilesRequest) throws(Refusal) -> SearchPosition? {
+        guard let text = request.parameter("cursor") else { return nil }
+        do throws(FormatError) {
+            return try SearchPosition(decoding: Base64.decodeForURL(text) ?? [])
+        } catch { throw .invalidCursor() }
     }
 }

@@ -51,8 +51,8 @@ enum TreeOperations {
     }
 }
 
-/// The cursor of a listing or a search that walks a tree.
-enum TreeCursor {
+/// The cursor of a listing that walks a tree.
+private enum TreeCursor {
     private static let formatVersion: UInt8 = 1
 
     /// Returns the `next_cursor` for a page's `next`.

@@ -138,6 +138,28 @@ package indirect enum SearchCondition: Equatable {
         }
     }
 
+    /// A time that every matching item was last modified before, if the condition names one.
+    var modifiedBefore: Timestamp? {
+        switch self {
+        case .compares(.less, property: "getlastmodified", let literal),
+            .compares(.lessOrEqual, property: "getlastmodified", let literal):
+            Self.number(literal).map {
+                Timestamp(milliseconds: (min(max($0, 0), 1 << 40) + 1) * 1_000)
+            }
+        case .all(let parts): parts.compactMap(\.modifiedBefore).min()
+        case .any, .not, .isFolder, .compares: nil
+        }
+    }
+
+    /// Whether only favorites can match.
+    var requiresFavorite: Bool {
+        switch self {
+        case .compares(.equal, property: "favorite", let literal): Self.number(literal) == 1
+        case .all(let parts): parts.contains(where: \.requiresFavorite)
+        case .any, .not, .isFolder, .compares: false
+        }
+    }
+
     /// The ID of the only item that can match, if the condition names one.
     package var fileNumber: UInt64? {
         switch self {

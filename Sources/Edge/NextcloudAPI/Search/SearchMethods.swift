@@ -29,11 +29,9 @@ enum SearchMethods {
         guard condition.cost <= Self.maxConditionCost else {
             throw DAVProblem(.contentTooLarge, "The search has too many or too long conditions")
         }
-        let order = search.first("orderby")?.first("order")?.first("prop")?.children.first?.name
         let limit = (search.first("limit")?.first("nresults")?.text).flatMap { Int($0) }
         let criteria = TreeSearch.Criteria(
-            condition: condition, isLatestFirst: order == "getlastmodified",
-            limit: min(max(limit ?? Self.maxFiles, 1), Self.maxFiles))
+            condition: condition, limit: min(max(limit ?? Self.maxFiles, 1), Self.maxFiles))
         let scope = search.first("from")?.first("scope")?.first("href")?.text ?? ""
         try await self.respond(
             request, criteria, below: try await self.top(scope, request), properties)
@@ -81,6 +79,7 @@ enum SearchMethods {
                 item, id: found.id, owner: found.place.owner, role: found.place.role,
                 mount: found.mount)
             view.displayName = found.names.last?.description
+            view.isFavorite = found.isFavorite
             let path = base + DAVPath.escaped(found.names.map(\.description))
             wanted.describe(
                 view, at: item.isFolder ? path + "/" : path, in: &response)

@@ -15,6 +15,7 @@ struct TreeSearch {
         let mount: MountedItem?
         /// The path from the tree's root.
         let names: [ItemName]
+        let isFavorite: Bool
 
         /// The approximate memory use of the path. Each name holds two arrays.
         fileprivate var pathBytes: Int { self.names.reduce(0) { $0 + 96 + 2 * $1.utf8.count } }
@@ -22,16 +23,18 @@ struct TreeSearch {
 
     struct Criteria {
         let condition: SearchCondition
-        /// Whether to return the most recently modified matches instead of the first ones found.
-        var isLatestFirst = false
+        /// The most results. Those modified last are kept.
         var limit: Int
     }
 
     /// The maximum number of items examined across all drives.
     private static let maxItems = 200_000
+    /// The apps can't be told to ask again, so a search waits longer for an index than usual.
+    private static let indexingTimeout: Duration = .seconds(8)
 
     private let request: DAVRequest
     private let mounts: [FoundMount]
+    private let favorites: Set<DriveItem>
 
     init(_ request: DAVRequest) async throws(DAVProblem) {
         // A scoped session can't see the root, where the results' paths begin.
@@ -40,44 +43,84 @@ struct TreeSearch {
         }
         self.request = request
         self.mounts = try await FoundMounts(request).present
+        self.favorites = Set(try await request.favoriteItems())
     }
 
     func find(_ criteria: Criteria, below top: DAVPath) async throws(DAVProblem) -> [Found] {
         if let number = criteria.condition.fileNumber {
             return try await self.item(number).filter { self.holds(criteria.condition, $0) }
         }
-        guard case .item(let drive, let folder) = top.place else { throw .notFound }
+        guard case .item(let drive, let path) = top.place,
+            let folder = try await self.request.find(path, in: drive)?.item.number
+        else { throw .notFound }
         var found = SearchResults(criteria)
-        var folders = [(drive, folder)]
+        var folders = [DriveItem(folder, in: drive)]
         if top.isTreeRoot {
             for mount in self.mounts {
-                let item = mount.mount.item
-                folders.append((item.drive, ItemPath(from: item.number)))
-                self.add([mount.place], in: item.drive, to: &found)
+                folders.append(mount.mount.item)
+                self.add([mount.place], in: mount.mount.item.drive, to: &found)
             }
         }
-        let text = FoldedName.of(criteria.condition.namePart)
-        var left = Self.maxItems
-        for (drive, folder) in folders {
-            var start: [TreePosition] = []
-            repeat {
-                let query = SearchQuery(
-                    for: text, below: folder, in: drive, for: self.request.subject, start: start)
-                let page = try await mappingErrors { () throws(DriveError) in
-                    try await self.request.drives.query(query, deadline: self.request.deadline)
-                }
-                self.add(page.items, in: drive, to: &found)
-                left -= max(page.items.count, 1)
-                start = page.next
-            } while !start.isEmpty && left > 0 && !found.isFull
+        if criteria.condition.requiresFavorite {
+            try await self.addFavorites(below: Set(folders), to: &found)
+        } else {
+            var left = Self.maxItems
+            for folder in folders { try await self.add(below: folder, to: &found, &left) }
         }
         return found.all
     }
 
-    private func add(_ places: [LocatedItem], in drive: BucketName, to found: inout SearchResults) {
-        found.add(
-            places.compactMap { self.locate($0, in: drive) }
-                .filter { self.holds(found.criteria.condition, $0) })
+    /// Evaluates the condition for the items that the search index preselects, newest first.
+    private func add(
+        below folder: DriveItem, to found: inout SearchResults, _ left: inout Int
+    ) async throws(DAVProblem) {
+        let condition = found.criteria.condition
+        let part = condition.namePart
+        var terms = SearchTerms(part.utf8.count <= SearchTerms.maxTextBytes ? part : "")
+        (terms.order, terms.until) = (.modified, condition.modifiedBefore)
+        var search = DriveSearch(terms, for: self.request.subject, self.request.drives)
+        search.indexingTimeout = Self.indexingTimeout
+        var count = 0
+        repeat {
+            let page = try await mappingErrors { [search] () throws(DriveError) in
+                try await search.page(below: folder, deadline: self.request.deadline)
+            }
+            guard page.unavailable.isEmpty else {
+                throw DAVProblem(.unavailable, "\(folder.drive) can't be searched right now")
+            }
+            count += self.add(page.results.map(\.place), in: folder.drive, to: &found)
+            left -= page.results.count
+            search.after = page.hasMore ? page.results.last?.position : nil
+        } while search.after != nil && left > 0 && count < found.criteria.limit
+    }
+
+    private func addFavorites(
+        below folders: Set<DriveItem>, to found: inout SearchResults
+    ) async throws(DAVProblem) {
+        let items = self.favorites.sorted { ($0.drive, $0.number) < ($1.drive, $1.number) }
+        let places = try await mappingErrors { () throws(DriveError) in
+            try await self.request.drives.places(
+                of: items, for: self.request.subject, deadline: self.request.deadline)
+        }
+        for item in items {
+            guard let place = places[item],
+                place.ancestors.dropLast().contains(where: {
+                    folders.contains(DriveItem($0, in: item.drive))
+                })
+            else { continue }
+            self.add([place], in: item.drive, to: &found)
+        }
+    }
+
+    /// Adds the items that match, and returns their number.
+    @discardableResult
+    private func add(
+        _ places: [LocatedItem], in drive: BucketName, to found: inout SearchResults
+    ) -> Int {
+        let matches = places.compactMap { self.locate($0, in: drive) }
+            .filter { self.holds(found.criteria.condition, $0) }
+        found.add(matches)
+        return matches.count
     }
 
     private func item(_ number: UInt64) async throws(DAVProblem) -> [Found] {
@@ -94,8 +137,9 @@ struct TreeSearch {
     private func locate(_ place: LocatedItem, in drive: BucketName) -> Found? {
         let id = self.request.syncID(of: place.item, in: drive)
         let names = place.folders.map(\.name) + [place.item.name]
+        let isFavorite = self.favorites.contains(DriveItem(place.item.number, in: drive))
         guard drive != self.request.user.drive else {
-            return Found(place: place, id: id, mount: nil, names: names)
+            return Found(place: place, id: id, mount: nil, names: names, isFavorite: isFavorite)
         }
         for found in self.mounts where found.mount.item.drive == drive {
             // `names` starts below the topmost visible folder.
@@ -104,7 +148,8 @@ struct TreeSearch {
             }
             let below = place.item.number == place.top ? [] : names.dropFirst(depth)
             return Found(
-                place: place, id: id, mount: found.mount, names: [found.mount.name] + below)
+                place: place, id: id, mount: found.mount, names: [found.mount.name] + below,
+                isFavorite: isFavorite)
         }
         return nil
     }
@@ -118,14 +163,11 @@ struct TreeSearch {
             case "getlastmodified": .number(item.modified.milliseconds / 1_000)
             case "fileid": .number(Int64(clamping: found.id.number))
             case "size": .number(Int64(clamping: item.bytes))
-            case "favorite":
-                .number(DeadProperties(of: item)[Self.favorite]?.text == "1" ? 1 : 0)
+            case "favorite": .number(found.isFavorite ? 1 : 0)
             default: nil
             }
         }
     }
-
-    private static let favorite = XMLName.ownCloud("favorite")
 }
 
 /// Collects results within the limits on their number and memory.
@@ -139,9 +181,6 @@ private struct SearchResults {
 
     init(_ criteria: TreeSearch.Criteria) { self.criteria = criteria }
 
-    /// Whether no later match can be among the results.
-    var isFull: Bool { !self.criteria.isLatestFirst && self.found.count >= self.criteria.limit }
-
     mutating func add(_ found: [TreeSearch.Found]) {
         self.found += found
         self.pathBytes += found.reduce(0) { $0 + $1.pathBytes }
@@ -152,9 +191,7 @@ private struct SearchResults {
     }
 
     var all: [TreeSearch.Found] {
-        let sorted =
-            self.criteria.isLatestFirst
-            ? self.found.sorted { $0.place.item.modified > $1.place.item.modified } : self.found
+        let sorted = self.found.sorted { $0.place.item.modified > $1.place.item.modified }
         var pathBytes = 0
         return Array(
             sorted.prefix(self.criteria.limit).prefix {

@@ -24,6 +24,8 @@ struct Listing {
     /// The mounts in the folder.
     var mounts = FoundMounts.none
     var availableBytes: Int64?
+    /// The user's favorites, if the client asks for them.
+    var favorites: Set<DriveItem> = []
     /// Overrides the item's name in `displayname`.
     var displayName: String?
     /// Whether the folder is the topmost one that a sync client syncs.
@@ -146,6 +148,7 @@ struct Listing {
             listing.mount = mount
             listing.isEntry = true
             listing.etags = self.etags
+            listing.favorites = self.favorites
             listing.displayName = mount.name.description
             if self.wanted.needsQuota {
                 listing.availableBytes = try await PropertyMethods.availableBytes(
@@ -210,6 +213,7 @@ struct Listing {
                 now: self.request.drives.environment.wallClock)
         }
         view.driveCreated = driveCreated
+        view.isFavorite = self.favorites.contains(DriveItem(item.number, in: self.drive))
         view.availableBytes = self.availableBytes
         view.displayName = isSelf ? self.displayName : nil
         if isSelf, !self.isEntry {

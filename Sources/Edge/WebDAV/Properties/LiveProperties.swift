@@ -15,6 +15,8 @@ package struct ItemView {
     /// The mount that contains the item, if any.
     let mount: MountedItem?
     var locks: [ActiveLock] = []
+    /// Whether the user has starred the item.
+    package var isFavorite = false
     /// The drive's free quota in bytes, or `nil` if it is unlimited or wasn't requested. Some
     /// clients get a negative number for "unlimited".
     var availableBytes: Int64?
@@ -96,6 +98,8 @@ struct LiveProperty: Sendable {
         self.value(view).map { DAVProperty(self.name, value: $0) }
     }
 
+    static let favoriteName = XMLName.ownCloud("favorite")
+
     static let all: [LiveProperty] = [
         LiveProperty(.dav("resourcetype"), isInAllprop: true) {
             .resourceType(isFolder: $0.item.isFolder)
@@ -141,6 +145,7 @@ struct LiveProperty: Sendable {
         .text(.ownCloud("data-fingerprint")) { $0.driveCreated.map { "\($0.milliseconds)" } },
         .text(.ownCloud("permissions")) { $0.permissions },
         .text(.ownCloud("size")) { "\($0.item.bytes)" },
+        .text(Self.favoriteName) { $0.isFavorite ? "1" : "0" },
         .text(.ownCloud("owner-id")) { $0.owner.text },
         .text(.ownCloud("owner-display-name")) { $0.owner.text },
         .text(.nextcloud("has-preview")) { $0.item.mayHaveThumbnail ? "true" : "false" },

@@ -39,6 +39,7 @@ enum PropertyMethods {
         if path.isMount { listing.displayName = path.mount?.name.description }
         listing.isSyncRoot = path.isTreeRoot || wanted.includesFingerprint
         if path.isTreeRoot { listing.mounts = try await FoundMounts(request) }
+        if wanted.needsFavorites { listing.favorites = Set(try await request.favoriteItems()) }
         if wanted.needsQuota {
             listing.availableBytes = try await self.availableBytes(in: drive, request)
         }
@@ -84,6 +85,9 @@ enum PropertyMethods {
             case .remove(let name): name
             }
         }
+
+        /// Whether it changes the user's favorites, and not the item.
+        var isFavorite: Bool { self.name == LiveProperty.favoriteName }
     }
 
     /// Applies all changes atomically, or none (RFC 4918 §9.2).
@@ -96,7 +100,7 @@ enum PropertyMethods {
         try await request.checkConditions(target)
         let before = EditableProperties(of: item)
         var description = before
-        let refused = patches.filter { !description.take($0) }
+        let refused = patches.filter { !$0.isFavorite && !description.take($0) }
         var status = Status.ok
         if !refused.isEmpty {
             status = .forbidden
@@ -104,8 +108,13 @@ enum PropertyMethods {
             status = .insufficientStorage
         } else if description != before {
             try await self.store(description, on: item, at: target, request)
-        } else if try await !request.drive(target.drive).locks(of: target.path).allowsChanging {
+        } else if !patches.allSatisfy(\.isFavorite),
+            try await !request.drive(target.drive).locks(of: target.path).allowsChanging
+        {
             throw DAVProblem(DriveRefusal.locked)
+        }
+        if status == .ok, let patch = patches.last(where: \.isFavorite) {
+            try await self.setFavorite(DriveItem(item.number, in: target.drive), patch, request)
         }
         var response = MultiStatus()
         let isRefused = { (patch: Patch) in
@@ -119,6 +128,23 @@ enum PropertyMethods {
                 (others, patches.filter { !isRefused($0) }.map { DAVProperty($0.name) }),
             ])
         try await request.respond(response)
+    }
+
+    private static func setFavorite(
+        _ item: DriveItem, _ patch: Patch, _ request: DAVRequest
+    ) async throws(DAVProblem) {
+        guard request.subject.scope == nil else {
+            throw DAVProblem(.forbidden, "A scoped session can't change favorites")
+        }
+        let favorites = request.favorites
+        let isChanged = try await mappingErrors { () throws(DriveError) in
+            if case .set(let property) = patch, ["1", "true"].contains(property.text) {
+                return try await favorites.add(item)
+            }
+            try await favorites.remove(item)
+            return true
+        }
+        guard isChanged else { throw DAVProblem(.insufficientStorage, "Too many favorites") }
     }
 
     /// The properties of an item that clients can change.
@@ -198,5 +224,16 @@ enum PropertyMethods {
             throw .malformed("propertyupdate must set or remove a property")
         }
         return patches
+    }
+}
+
+extension DAVRequest {
+    fileprivate var favorites: UserFavorites {
+        UserFavorites(of: self.subject, self.drives, deadline: self.deadline)
+    }
+
+    /// Returns the user's favorites, including those that they can no longer see.
+    package func favoriteItems() async throws(DAVProblem) -> [DriveItem] {
+        try await mappingErrors { () throws(DriveError) in try await self.favorites.items() }
     }
 }

@@ -90,6 +90,13 @@ package enum PropertySelection: Equatable {
         return names.contains(.ownCloud("data-fingerprint"))
     }
 
+    var needsFavorites: Bool {
+        switch self {
+        case .named(let names), .all(let names): names.contains(LiveProperty.favoriteName)
+        case .names: false
+        }
+    }
+
     var needsLocks: Bool {
         switch self {
         case .named(let names): names.contains(.dav("lockdiscovery"))

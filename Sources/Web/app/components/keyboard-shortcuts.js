@@ -12,7 +12,7 @@ const keys = [
     ["F2", "Rename"],
     ["Delete", "Move to trash"],
     ["Ctrl+C, X, V", "Copy, cut, paste"],
-    ["A–Z", "Search this folder"],
+    ["A–Z", "Search this folder, or with Enter all files"],
 ];
 
 export function showShortcuts() {

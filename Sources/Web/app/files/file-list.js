@@ -6,6 +6,7 @@ import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {linkToPath} from "../core/route.js";
 import {downloadAttributes} from "./downloads.js";
+import {favoriteMark} from "./favorites.js";
 import {viewerOf} from "./file-types.js";
 import {changedAt, matching, orders, sorted} from "./sorting.js";
 import {thumbnailOf} from "./thumbnails.js";
@@ -76,7 +77,7 @@ export class FileList {
 }
 
 const columns = [
-    {key: "name", title: "Name", sorts: true, cell: nameCell},
+    {key: "name", title: "Name", sorts: true, cell: file => [nameCell(file), favoriteMark(file)]},
     {key: "modified", title: "Modified", sorts: true, cell: file => element("span",
         {title: format.fullDate(changedAt(file))}, format.date(changedAt(file)))},
     {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},

@@ -1,6 +1,8 @@
 // The actions that the user's role allows on files, for the toolbar, the menu and keyboard shortcuts.
 
+import {loadDeferred} from "../core/deferred.js";
 import {canEdit, canShare} from "../core/roles.js";
+import {favoriteMenuItem} from "./favorites.js";
 
 /**
  * @param options the folder's `role`, `actions`, `rename(file)` and `share(file)`
@@ -15,6 +17,9 @@ export function menuItems(files, {role, actions, rename, share}) {
         isOne && isChangeable && {text: "Rename", icon: "rename", key: "F2", run: () => rename(files[0])},
         isChangeable && {text: "Move", icon: "move", run: () => actions.chooseAndMove(files)},
         {text: "Copy", icon: "copy", run: () => actions.chooseAndCopy(files)},
+        favoriteMenuItem(files),
+        isOne && {text: "Details", icon: "info", run: async () => (await loadDeferred()).showDetails(files[0],
+            {share, showVersions: file => actions.showVersions(file)})},
         isOne && files[0].kind !== "folder" && {text: "Version history", icon: "versions", isMenuOnly: true,
             run: () => actions.showVersions(files[0])},
         isOne && isChangeable && files[0].kind === "folder" && {text: "Rewind", icon: "versions", isMenuOnly: true,

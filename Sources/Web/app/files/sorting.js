@@ -34,12 +34,16 @@ export function sorted(files, {key, isDescending}) {
 
 /** Returns the files whose names contain every word of the text. */
 export function matching(files, text) {
-    const words = foldName(text).split(/\s+/).filter(word => word !== "");
+    const words = withoutAccents(text).split(/\s+/).filter(word => word !== "");
     if (words.length === 0) return files;
     return files.filter(file => {
-        const name = foldName(file.name);
+        const name = withoutAccents(file.name);
         return words.every(word => name.includes(word));
     });
+}
+
+function withoutAccents(text) {
+    return foldName(text).normalize("NFKD").replace(/[\u0300-\u036f]/g, "");
 }
 
 /** The client's modification time if known, and otherwise the server's. */

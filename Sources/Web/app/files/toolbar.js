@@ -1,9 +1,11 @@
 // The folder's toolbar: search and buttons, or the actions for the selection.
 
+import {send} from "../api/client.js";
 import {openMenu} from "../components/menu.js";
 import {selectionBar} from "../components/selection-bar.js";
 import {button, element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {linkTo, navigate} from "../core/route.js";
 
 /**
  * Options: `find(text)`; `leaveSearch()`, called when the focus should move to the list; `openSortMenu(anchor)`;
@@ -20,9 +22,12 @@ export class Toolbar {
     constructor(options) {
         this.#options = options;
         this.#field = element("input", {
-            type: "search", placeholder: "Search", "aria-label": "Search this folder",
+            type: "search", placeholder: "Search", "aria-label": "Search files", enterkeyhint: "search",
             oninput: () => options.find(this.#field.value), onkeydown: event => this.#handleKey(event),
         });
+        // The server builds its indexes while the user types.
+        this.#field.addEventListener("focus", () => send("GET", "search", {query: {limit: 1}}).catch(() => {}),
+            {once: true});
         this.#editButtons = [
             iconButton("versions", "Rewind this folder", options.rewind),
             iconButton("folder-plus", "New folder", options.createFolder, {class: "icon-button create"}),
@@ -83,8 +88,9 @@ export class Toolbar {
     }
 
     #handleKey(event) {
-        if (!["Escape", "ArrowDown", "Enter"].includes(event.key)) return;
+        if (!["Escape", "ArrowDown", "Enter"].includes(event.key) || event.isComposing) return;
         event.preventDefault();
+        if (event.key === "Enter" && this.text.trim() !== "") return navigate(linkTo("search", this.text.trim()));
         if (event.key === "Escape") this.clearSearch();
         this.#options.leaveSearch();
     }

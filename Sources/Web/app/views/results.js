@@ -1,17 +1,19 @@
-// Views that list files from many folders: recent files and search results.
+// Views that list files from many folders: search results, recent files and favorites.
 
-import {send} from "../api/client.js";
+import {send, sleep} from "../api/client.js";
+import {select} from "../components/form.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {selectionBar} from "../components/selection-bar.js";
 import {tabs} from "../components/tabs.js";
 import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {locationOf} from "../core/locations.js";
+import {locationOf, titleOfRoot} from "../core/locations.js";
 import {canEdit} from "../core/roles.js";
 import {navigate, linkTo, linkToPath} from "../core/route.js";
 import {downloadAttributes} from "../files/downloads.js";
 import {FileActions} from "../files/actions.js";
+import {favoriteEvents, favoriteMark, loadFavorites} from "../files/favorites.js";
 import {viewerOf} from "../files/file-types.js";
 import {menuItems} from "../files/menu-items.js";
 import {editName} from "../files/rename.js";
@@ -19,23 +21,47 @@ import {changedAt} from "../files/sorting.js";
 import {thumbnailOf} from "../files/thumbnails.js";
 import {openShareDialog} from "../sharing/dialog.js";
 
-/** A search stops after this many results, until the user chooses "Show all". */
-const initialResultLimit = 500;
-const resultsPerRequest = 500;
+/** "Show more" multiplies it by ten. */
+const initialResultLimit = 200;
+const maxResultsPerRequest = 1_000;
+/** How often to ask again while the server is indexing a drive, and the pause before that. */
+const indexingRetries = {count: 30, delayMilliseconds: 300};
 const typingDebounceMilliseconds = 200;
 /** Coalesces bursts of changes into one refresh. */
 const refreshDelayMilliseconds = 500;
 
+const types = [
+    {key: "any", title: "Any type"}, {key: "folder", title: "Folders"}, {key: "document", title: "Documents"},
+    {key: "pdf", title: "PDFs"}, {key: "spreadsheet", title: "Spreadsheets"},
+    {key: "presentation", title: "Presentations"}, {key: "image", title: "Images"}, {key: "video", title: "Videos"},
+    {key: "audio", title: "Audio"}, {key: "archive", title: "Archives"},
+];
+
+/** `range(year, month, day)` gets today's date, and returns the first day and the day after the last. */
+const periods = [
+    {key: "any", title: "Any time", range: () => []},
+    {key: "today", title: "Today", range: (year, month, day) => [new Date(year, month, day)]},
+    {key: "week", title: "Last 7 days", range: (year, month, day) => [new Date(year, month, day - 7)]},
+    {key: "month", title: "Last 30 days", range: (year, month, day) => [new Date(year, month, day - 30)]},
+    {key: "year", title: "This year", range: year => [new Date(year, 0)]},
+    {key: "last-year", title: "Last year", range: year => [new Date(year - 1, 0), new Date(year, 0)]},
+    {key: "older", title: "Older", range: year => [undefined, new Date(year - 1, 0)]},
+];
+
 class ResultsView {
     element;
     grid;
+    /** Above the list, for what it is missing. */
+    status = element("p", {class: "search-status", role: "status"});
     #actions;
     #user;
     #bar = element("div", {class: "bar"});
     #message = element("div", {class: "message"});
     #lifetime = new AbortController();
+    #request = new AbortController();
 
-    constructor({feed, user, refresh}, head) {
+    /** @param dateOf returns the date to show for a file */
+    constructor({feed, user, refresh}, head, dateOf = changedAt) {
         this.#actions = new FileActions(feed);
         this.#user = user;
         const {signal} = this.#lifetime;
@@ -46,14 +72,15 @@ class ResultsView {
                 if (!signal.aborted) refresh();
             }, refreshDelayMilliseconds);
         }, {signal});
+        favoriteEvents.addEventListener("change", refresh, {signal});
         this.grid = new Grid({
             label: "Files",
             columns: [
-                {key: "name", title: "Name", cell: nameCell},
-                {key: "place", title: "Location", cell: file => element("a",
-                    {href: linkToPath(file.path.split("/").slice(0, -1).join("/")), tabindex: -1}, locationOf(file))},
+                {key: "name", title: "Name", cell: file => [nameCell(file, dateOf(file)), favoriteMark(file)]},
+                {key: "place", title: "Location",
+                    cell: file => element("a", {href: linkToFolderOf(file), tabindex: -1}, locationOf(file))},
                 {key: "modified", title: "Modified", cell: file => element("span",
-                    {title: format.fullDate(changedAt(file))}, format.date(changedAt(file)))},
+                    {title: format.fullDate(dateOf(file))}, format.date(dateOf(file)))},
                 {key: "size", title: "Size", cell: file => format.size(file.size)},
                 {key: "user", title: "Modified by", cell: file => element("span", {}, file.uploaded_by)},
             ],
@@ -63,17 +90,47 @@ class ResultsView {
             onKey: (event, files) => this.#handleKey(event, files),
         });
         this.element = element("div", {class: "view results"},
-            element("header", {class: "top"}, head, this.#bar), this.grid.element, this.#message);
+            element("header", {class: "top"}, head, this.#bar), this.status, this.grid.element, this.#message);
     }
 
     close() {
         this.#lifetime.abort();
+        this.#request.abort();
     }
 
-    show(files, {title, text}) {
+    /** Cancels the previous load, and runs `load(signal)`. */
+    async load(load) {
+        this.#request.abort();
+        const {signal} = this.#request = new AbortController();
+        try {
+            await load(signal);
+        } catch (error) {
+            if (!signal.aborted) throw error;
+        }
+    }
+
+    /** Gets up to `limit` results. While a drive is being indexed, it shows the others' and asks again. */
+    search(query, limit, onResults) {
+        return this.load(async signal => {
+            for (let retries = 0; retries < indexingRetries.count; retries += 1) {
+                const results = await findFiles(query, limit, signal);
+                onResults(results);
+                if (results.indexing.length === 0) return;
+                await sleep(indexingRetries.delayMilliseconds);
+            }
+        });
+    }
+
+    /** @param summary the content of the status line */
+    show({files, unavailable = [], indexing = []}, {icon: iconName, title, text}, ...summary) {
         this.grid.show(files);
-        this.#message.replaceChildren(...(files.length > 0 ? []
-            : [icon("search"), element("h2", {}, title), element("p", {}, text)]));
+        const names = drives => drives.map(drive => `“${titleOfRoot(drive)}”`).join(", ");
+        const missing = unavailable.filter(drive => !indexing.includes(drive));
+        this.status.replaceChildren(...summary,
+            indexing.length > 0 ? ` Still searching ${names(indexing)}…` : "",
+            missing.length > 0 ? element("strong", {}, ` Couldn’t include ${names(missing)}. Try again later.`) : "");
+        this.#message.replaceChildren(...(files.length > 0 || indexing.length > 0 ? []
+            : [icon(iconName), element("h2", {}, title), element("p", {}, text)]));
     }
 
     #showBar(files) {
@@ -96,119 +153,143 @@ class ResultsView {
             share: file => openShareDialog(file, this.#user),
         });
         if (files.length > 1) return entries;
-        const show = () => navigate(linkToPath(files[0].path.split("/").slice(0, -1).join("/")));
+        const show = () => navigate(linkToFolderOf(files[0]));
         return [{text: "Show in folder", icon: "folder", isMenuOnly: true, run: show}, ...entries];
     }
 }
 
 export class RecentView extends ResultsView {
     constructor(context) {
-        super(context, tabs("recent"));
+        super(context, tabs("recent"), file => file.updated_at);
     }
 
-    async open() {
-        const {files} = await send("GET", "recent");
-        this.show(files, {title: "No recent files", text: "Files that you add or edit appear here."});
+    open() {
+        return this.search({type: "file", order: "updated"}, initialResultLimit, results => this.show(results,
+            {icon: "versions", title: "No recent files", text: "Files that you or others add or edit appear here."}));
     }
 }
 
+export class FavoritesView extends ResultsView {
+    constructor(context) {
+        super(context, element("h1", {}, "Favorites"));
+    }
+
+    open() {
+        return this.load(async signal => this.show(await loadFavorites({signal}),
+            {icon: "star", title: "No favorites", text: "Choose “Add to favorites” in the menu of a file or folder."}));
+    }
+}
+
+/** Its route is `search/TEXT`, or `search/TYPE/PERIOD/TEXT` with filters. */
 export class SearchView extends ResultsView {
     #field;
+    #type = select(types, "any", {"aria-label": "Type", onchange: () => this.#navigate()});
+    #period = select(periods, "any", {"aria-label": "Modified", onchange: () => this.#navigate()});
     #refresh;
-    #count = element("p", {class: "search-status", role: "status", hidden: true});
-    /** The query whose results are shown. */
-    #shownText = "";
-    #wantsAll = false;
+    /** The route whose results are shown. */
+    #route = null;
+    #limit = initialResultLimit;
     #timer = null;
-    #request = new AbortController();
 
     constructor(context) {
-        const field = element("input", {type: "search", placeholder: "Search all files",
-            "aria-label": "Search all files", oninput: () => this.#searchSoon()});
+        const field = element("input", {type: "search", placeholder: "Search all files", maxlength: 80,
+            "aria-label": "Search all files", oninput: () => this.#navigateSoon(),
+            onkeydown: event => this.#handleKey(event)});
         super(context, element("label", {class: "search wide"}, icon("search"), field));
         this.#field = field;
         this.#refresh = context.refresh;
-        this.grid.element.before(this.#count);
+        this.status.before(element("div", {class: "filters"}, this.#type, this.#period));
     }
 
-    async open([text = ""]) {
+    async open(names) {
+        const [typeKey, periodKey, text = ""] = names.length > 1 ? names : ["any", "any", ...names];
+        const type = types.find(({key}) => key === typeKey) ?? types[0];
+        const period = periods.find(({key}) => key === periodKey) ?? periods[0];
+        this.#type.value = type.key;
+        this.#period.value = period.key;
         const isTyping = this.#timer !== null;
         if (!isTyping && this.#field.value.trim() !== text) this.#field.value = text;
         if (document.activeElement === document.body) this.#field.focus();
-        await this.#search(text);
+        if (this.#route !== names.join("/")) {
+            this.#route = names.join("/");
+            this.#limit = initialResultLimit;
+            this.grid.element.scrollTop = 0;
+        }
+        if (names.length === 0) {
+            return this.load(() => this.show({files: []}, {icon: "search", title: "Search all files",
+                text: "Find your own files, those shared with you, and those in team drives by name."}));
+        }
+        const now = new Date();
+        const [after, before] = period.range(now.getFullYear(), now.getMonth(), now.getDate());
+        const query = {q: text, type: type === types[0] ? null : type.key,
+            after: after?.toISOString(), before: before?.toISOString()};
+        if (this.status.textContent === "") this.status.textContent = "Searching…";
+        await this.search(query, this.#limit, results => this.show(results,
+            {icon: "search", title: "No results", text: "Try other words, or fewer filters."},
+            ...this.#summary(results)));
     }
 
     close() {
         super.close();
         clearTimeout(this.#timer);
-        this.#request.abort();
     }
 
-    /** Puts the query into the URL, so that the Back button returns to it. */
-    #searchSoon() {
-        clearTimeout(this.#timer);
-        this.#timer = setTimeout(() => {
-            this.#timer = null;
-            const text = this.#field.value.trim();
-            navigate(linkTo("search", ...(text ? [text] : [])), {replace: true});
-        }, typingDebounceMilliseconds);
+    #summary({files, total}) {
+        if (files.length === 0) return [];
+        if (files.length >= total) return [format.count(total, "result")];
+        return [`Showing ${format.number(files.length)} of ${format.count(total, "result")}.`,
+            element("button", {class: "button link", type: "button", onclick: () => this.#showMore()}, "Show more")];
     }
 
-    async #search(text) {
-        this.#request.abort();
-        this.#request = new AbortController();
-        const {signal} = this.#request;
-        const isRepeated = text === this.#shownText;
-        if (!isRepeated) this.#wantsAll = false;
-        if (text === "") {
-            this.#shownText = text;
-            this.#count.hidden = true;
-            this.show([], {title: "Search your files", text: "Enter part of a file or folder name."});
-            return;
-        }
-        const found = [];
-        for (let cursor, isDone = false; !isDone;) {
-            const query = {q: text, limit: resultsPerRequest, cursor};
-            const page = await send("GET", "search", {query, signal}).catch(error => {
-                if (signal.aborted) return null;
-                throw error;
-            });
-            if (page === null) return;
-            found.push(...page.files);
-            cursor = page.next_cursor;
-            isDone = !cursor || (!this.#wantsAll && found.length >= initialResultLimit);
-            // Don't show partial results on a refresh, because a shrinking list loses its selection and scroll
-            // position.
-            if (isDone || !isRepeated) this.#showResults(text, [...found], {isDone, hasMore: Boolean(cursor)});
-        }
-    }
-
-    #showResults(text, files, {isDone, hasMore}) {
-        this.#shownText = text;
-        this.show(files, isDone ? {title: "No results", text: `No files or folders match “${text}”.`}
-            : {title: "Searching…", text: ""});
-        const results = format.count(files.length, "result");
-        this.#count.hidden = files.length === 0;
-        if (isDone && hasMore) {
-            this.#count.replaceChildren(`Showing the first ${results}.`,
-                element("button", {class: "button link", type: "button", onclick: () => this.#showAll()}, "Show all"));
-        } else {
-            this.#count.textContent = isDone ? results : `${results} so far`;
-        }
-    }
-
-    #showAll() {
-        this.#wantsAll = true;
-        this.#count.textContent = "Searching…";
+    #showMore() {
+        this.#limit *= 10;
+        this.status.textContent = "Searching…";
         this.grid.element.focus();
         this.#refresh();
     }
+
+    #handleKey(event) {
+        if (event.key === "Enter") this.#navigate();
+        if (event.key === "ArrowDown") this.grid.element.focus();
+    }
+
+    #navigateSoon() {
+        clearTimeout(this.#timer);
+        this.#timer = setTimeout(() => this.#navigate(), typingDebounceMilliseconds);
+    }
+
+    /** Puts the search into the URL, so that the Back button returns to it. */
+    #navigate() {
+        clearTimeout(this.#timer);
+        this.#timer = null;
+        const filters = [this.#type.value, this.#period.value];
+        const names = [...(filters.every(key => key === "any") ? [] : filters), this.#field.value.trim()];
+        navigate(linkTo("search", ...names.filter(name => name !== "")), {replace: true});
+    }
 }
 
-function nameCell(file) {
+/** Returns the last page's response, with the files of all pages. */
+async function findFiles(query, limit, signal) {
+    // A file that changes between two pages can be on both.
+    const files = new Map();
+    let page = null;
+    do {
+        page = await send("GET", "search", {signal,
+            query: {...query, limit: Math.min(limit - files.size, maxResultsPerRequest), cursor: page?.next_cursor}});
+        for (const file of page.files) files.set(file.id, file);
+    } while (page.next_cursor && files.size < limit);
+    return {...page, files: [...files.values()]};
+}
+
+/** The user can't see the folder of an item that is shared by itself. */
+function linkToFolderOf({path}) {
+    return path.includes("/") ? linkToPath(path.slice(0, path.lastIndexOf("/"))) : linkTo("shared");
+}
+
+function nameCell(file, date) {
     const opensInApp = file.kind === "folder" || viewerOf(file) !== null;
     return element("div", {class: "names"}, element("a", {
         ...(opensInApp ? {href: linkToPath(file.path)} : downloadAttributes(file)),
-        tabindex: -1, draggable: "false", title: file.path,
-    }, file.name), element("small", {}, `${locationOf(file)} · ${format.date(changedAt(file))}`));
+        tabindex: -1, draggable: "false", title: file.name,
+    }, file.name), element("small", {}, `${locationOf(file)} · ${format.date(date)}`));
 }

@@ -14,6 +14,7 @@ import * as format from "../core/format.js";
 import {isOwn, setOwnDrive} from "../core/locations.js";
 import {currentRoute, linkTo} from "../core/route.js";
 import {setTitle} from "../core/title.js";
+import {loadFavorites} from "../files/favorites.js";
 import {showRunningJobs} from "../files/jobs.js";
 import {showMassDeletions} from "../files/mass-deletions.js";
 import {interruptedUploads} from "../uploads/interrupted.js";
@@ -23,7 +24,6 @@ import {unsentGroups} from "../uploads/unsent.js";
 import {Uploader} from "../uploads/uploader.js";
 import {loadLibraries} from "../vendor/load.js";
 import {FilesView} from "./files.js";
-import {RecentView, SearchView} from "./results.js";
 import {SharedByMeView} from "./shared-by-me.js";
 import {SharedWithMeView} from "./shared-with-me.js";
 
@@ -38,9 +38,10 @@ import {SharedWithMeView} from "./shared-with-me.js";
  */
 const views = [
     {name: "files", title: "Files", icon: "folder", View: FilesView},
-    {name: "recent", title: "Recent", icon: "versions", View: RecentView},
+    {name: "recent", title: "Recent", icon: "versions", View: "RecentView"},
+    {name: "favorites", title: "Favorites", icon: "star", View: "FavoritesView"},
     {name: "activity", title: "Activity", section: "recent", View: "ActivityView"},
-    {name: "search", title: "Search", section: "files", View: SearchView},
+    {name: "search", title: "Search", section: "files", View: "SearchView"},
     {name: "shared", title: "Shared with me", icon: "share", View: SharedWithMeView},
     {name: "shared-by-me", title: "Shared by me", section: "shared", View: SharedByMeView},
     {name: "trash", title: "Trash", icon: "trash", View: "TrashView"},
@@ -100,6 +101,7 @@ export class Shell {
         interruptedUploads().then(uploads => this.#queue.addInterrupted(uploads), showError);
         showRunningJobs().catch(() => {});
         this.#checkMassDeletions();
+        loadFavorites().catch(() => {});
         discoverEdges().catch(() => {});
         // Load them now, because this edge may be down by the time they are needed.
         loadDeferred().catch(() => {});

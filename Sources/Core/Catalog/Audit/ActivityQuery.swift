@@ -1,0 +1,74 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Returns the latest changes to an item from the audit log, newest first. Anyone who can read the
+/// item may ask, and sees the changes since they got access.
+package struct ActivityQuery: Query {
+    package static let rules = QueryRules(tag: 127, answerTag: 127, mayAnswerFromMemory: false)
+
+    package let item: DriveItem
+    package let subject: Subject
+
+    private static let maxEntries = 50
+    /// The log has no index by item, so older changes in a busy drive are omitted.
+    private static let maxRows = 20_000
+    private static let actions: [AuditAction] = [
+        .created, .changed, .renamed, .moved, .deleted, .restored,
+    ]
+
+    package init(of item: DriveItem, for subject: some SubjectConvertible) {
+        self.item = item
+        self.subject = subject.subject
+    }
+
+    package var slot: Slot? { self.item.drive.slot }
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[AuditEntry]> {
+        let drive = view.drive(self.item.drive)
+        guard let owner = try drive.owner() else { return .noSuchBucket }
+        let found = try drive.find(ItemPath(from: self.item.number))
+        guard let item = found.item, found.isPresent,
+            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
+        else { return .absent }
+        let cursor = view.scan(
+            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.audit(of: drive.name)))
+        cursor.seek(CatalogKeys.audit(at: item.updated, VersionID(rawValue: .max), in: drive.name))
+        var entries: [AuditEntry] = []
+        for _ in 0..<Self.maxRows {
+            guard entries.count < Self.maxEntries, let row = try cursor.next() else { break }
+            let entry: AuditEntry = try CatalogView.decode(
+                row.value, of: CatalogFamilies.rows, row.key)
+            guard entry.time >= item.created, access.seesHistory(at: entry.time) else { break }
+            // An entry for a batch of files names their folder.
+            let isBatch = item.isFolder && (entry.action == .created || entry.action == .changed)
+            guard entry.item == item.number, Self.actions.contains(entry.action),
+                !isBatch || entry.time == item.created
+            else { continue }
+            entries.append(entry)
+        }
+        return .found(entries)
+    }
+
+    package static func write(_ answer: [AuditEntry], into writer: inout ByteWriter) {
+        writer.writeMessages(answer)
+    }
+
+    package static func readAnswer(
+        from reader: inout ByteReader
+    ) throws(FormatError) -> [AuditEntry] {
+        try reader.readMessages(field: "entries", limit: Self.maxEntries)
+    }
+}
+
+extension ActivityQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.item)
+        writer.write(self.subject)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let item = try DriveItem(from: &reader)
+        self.init(of: item, for: try Subject(from: &reader))
+    }
+}

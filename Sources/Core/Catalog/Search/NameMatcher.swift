@@ -1,0 +1,83 @@
+internal import Primitives
+
+/// Tests whether a name contains all words of a search, in time linear in the name's length.
+///
+/// It uses the Shift-And algorithm (Baeza-Yates and Gonnet, "A new approach to text searching",
+/// 1992), with several words in one machine word.
+struct NameMatcher {
+    /// Words with a total of at most 64 bytes. Each bit stands for one of those bytes.
+    private struct Automaton {
+        /// For each byte value, the positions where it occurs.
+        var masks = [UInt64](repeating: 0, count: 256)
+        var firstBytes: UInt64 = 0
+        var lastBytes: UInt64 = 0
+        var count = 0
+    }
+
+    private let phrase: [UInt8]
+    private var automata: [Automaton] = []
+
+    init(_ text: String) {
+        let words = text.split(whereSeparator: \.isWhitespace).map {
+            FoldedName.withoutAccents(String($0))
+        }
+        self.phrase = Array(words.joined(separator: [UInt8(ascii: " ")]))
+        // A word that is too long for one automaton counts as several.
+        for word in words {
+            for start in stride(from: 0, to: word.count, by: UInt64.bitWidth) {
+                self.add(word[start...].prefix(UInt64.bitWidth))
+            }
+        }
+    }
+
+    private mutating func add(_ word: ArraySlice<UInt8>) {
+        let fits = self.automata.last.map { $0.count + word.count <= UInt64.bitWidth } ?? false
+        var automaton = fits ? self.automata.removeLast() : Automaton()
+        automaton.firstBytes |= 1 << automaton.count
+        for byte in word {
+            automaton.masks[Int(byte)] |= 1 << automaton.count
+            automaton.count += 1
+        }
+        automaton.lastBytes |= 1 << (automaton.count - 1)
+        self.automata.append(automaton)
+    }
+
+    /// Returns how well a name matches, or `nil` if a word is missing.
+    ///
+    /// - Parameter name: The result of `FoldedName.withoutAccents`.
+    /// - Returns: 2 if the name is the search text, apart from an extension. 1 if each word begins
+    ///   a word of the name. Otherwise 0.
+    func rank(of name: UnsafeBufferPointer<UInt8>) -> UInt8? {
+        guard !self.automata.isEmpty else { return 0 }
+        guard self.contains(name, wordMayFollow: { _ in true }) else { return nil }
+        let end = self.phrase.count
+        if name.starts(with: self.phrase), name.count == end || name[end] == UInt8(ascii: ".") {
+            return 2
+        }
+        return self.contains(name, wordMayFollow: Self.isSeparator) ? 1 : 0
+    }
+
+    private static func isSeparator(_ byte: UInt8) -> Bool {
+        byte < UInt8(ascii: "a") && !(UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
+    }
+
+    @inline(__always)
+    private func contains(
+        _ name: UnsafeBufferPointer<UInt8>, wordMayFollow: (UInt8) -> Bool
+    ) -> Bool {
+        for index in self.automata.indices {
+            let (first, last) = (self.automata[index].firstBytes, self.automata[index].lastBytes)
+            let found = self.automata[index].masks.withUnsafeBufferPointer { masks in
+                var (state, found, starts): (UInt64, UInt64, UInt64) = (0, 0, first)
+                for byte in name {
+                    state = (state << 1 & ~first | starts) & masks[Int(byte)]
+                    found |= state
+                    starts = wordMayFollow(byte) ? first : 0
+                }
+                return found
+            }
+            if found & last != last { return false }
+        }
+        return true
+    }
+}

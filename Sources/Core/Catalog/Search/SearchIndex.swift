@@ -1,0 +1,223 @@
+internal import OrderedStorage
+internal import Primitives
+
+/// A drive's names, types and dates, packed so that a search can scan them all.
+///
+/// It is soft state, derived from the rows when a search needs it, so writes don't pay for it. Each
+/// folder's entry has the change number that its children are indexed up to. An update descends
+/// only into folders that have changed since, as the change feed does.
+struct SearchIndex: Sendable {
+    struct Entry: Sendable {
+        let number: ItemNumber
+        /// The position of the parent's entry, or `detached`.
+        var parent = Entry.detached
+        var nameStart: UInt32 = 0
+        var nameCount: UInt16 = 0
+        var type = ItemType.other
+        /// Whether the entry is in `undated` or `awaitingThumbnail`.
+        var needsDate = false
+        var modified: Int64 = 0
+        var updated: Int64 = 0
+        var taken: Int64?
+        /// A file's manifest, or the change number that a folder's children are indexed up to.
+        var content: UInt64 = 0
+
+        /// The parent of the root, and of items in the trash. A folder there keeps its contents.
+        static let detached: Int32 = -1
+
+        var name: Range<Int> { Int(self.nameStart)..<Int(self.nameStart) + Int(self.nameCount) }
+    }
+
+    /// A key range that is still to be read for a folder.
+    private struct Scan: Sendable {
+        enum Rows { case children, tombstones, changes }
+
+        let rows: Rows
+        let folder: Int32
+        let since: VersionID
+        /// The last key that was read.
+        var after: [UInt8]?
+    }
+
+    /// An entry and its share of `positions`.
+    private static let bytesPerItem = MemoryLayout<Entry>.stride + 32
+    /// The cost of looking up a row, in rows read in sequence.
+    private static let lookupCost = 2
+    /// How many files without a thumbnail a search by date taken checks again.
+    private static let maxRechecks = 2_000
+
+    private(set) var entries: [Entry] = []
+    /// All names, from `FoldedName.withoutAccents`.
+    private(set) var names: [UInt8] = []
+    private(set) var positions: [ItemNumber: Int32] = [:]
+    /// The number of names in `names`, including former ones.
+    private var nameCount = 0
+    /// The drive's creation time and change number when the index was started.
+    private var origin: DriveMoment?
+    /// A stack. The index is consistent only while it is empty.
+    private var scans: [Scan] = []
+    /// The images and videos whose date taken must be looked up before it is used.
+    private var undated: [Int32] = []
+    /// Those that had no thumbnail at the last lookup. Storing one doesn't change the item.
+    private var awaitingThumbnail: [Int32] = []
+
+    var sizeBytes: Int { 1_024 + self.entries.count * Self.bytesPerItem + self.names.count }
+
+    /// Brings the index up to date, or as far as the limits allow.
+    mutating func update(
+        from drive: DriveView, withDatesTaken: Bool, within limits: SearchCache.Limits
+    ) throws(StoreError) -> SearchPage.Status {
+        guard let root = try drive.item(.root), let sums = root.sums, let row = try drive.row()
+        else { throw .corrupt("drive \(drive.name) has no root") }
+        let count = Int(clamping: sums.files.adding(Int64(clamping: sums.folders)))
+        guard count <= limits.indexBytes / Self.bytesPerItem else {
+            self = SearchIndex()
+            return .tooLarge
+        }
+        if !self.canFollow(root, row) || self.nameCount > 2 * count + 1_000 {
+            self = SearchIndex()
+            let change = max(root.change, row.changeHorizon)
+            self.origin = DriveMoment(time: root.created, change: change)
+        }
+        var rowsLeft = limits.rowsPerQuery
+        while true {
+            if self.scans.isEmpty { self.store(root, in: Entry.detached) }
+            guard self.sizeBytes <= limits.indexBytes else { return .tooLarge }
+            guard var scan = self.scans.popLast() else { break }
+            guard try self.read(&scan, from: drive, &rowsLeft) else {
+                self.scans.append(scan)
+                return .indexing
+            }
+        }
+        guard withDatesTaken else { return .ready }
+        return try self.readDatesTaken(from: drive, &rowsLeft) ? .ready : .indexing
+    }
+
+    /// Returns whether the drive has the history that leads from the index to its current state.
+    private func canFollow(_ root: Item, _ row: Drive) -> Bool {
+        guard let origin, let indexed = self.entries.first?.content else { return false }
+        return origin.time == root.created && origin.change >= row.changeHorizon
+            && indexed <= root.change.rawValue
+    }
+
+    /// Adds or updates an item's entry, and plans the scans that a changed folder needs.
+    private mutating func store(_ item: Item, in parent: Int32) {
+        let position = self.positions[item.number] ?? Int32(self.entries.count)
+        if position == self.entries.count {
+            self.positions[item.number] = position
+            self.entries.append(Entry(number: item.number))
+        }
+        var entry = self.entries[Int(position)]
+        let name = FoldedName.withoutAccents(item.name.description)
+        if !self.names[entry.name].elementsEqual(name) {
+            (entry.nameStart, entry.nameCount) = (UInt32(self.names.count), UInt16(name.count))
+            self.names += name
+            self.nameCount += 1
+        }
+        entry.parent = parent
+        entry.type = ItemType(of: item)
+        (entry.modified, entry.updated) = (item.modified.milliseconds, item.updated.milliseconds)
+        if let manifest = item.file?.head.manifest.rawValue {
+            if entry.content != manifest { (entry.content, entry.taken) = (manifest, nil) }
+            if entry.type == .image || entry.type == .video, entry.taken == nil, !entry.needsDate {
+                entry.needsDate = true
+                self.undated.append(position)
+            }
+        } else if entry.content < item.change.rawValue {
+            // Tombstones are read first, since a renamed item has one too.
+            let since = VersionID(rawValue: entry.content)
+            for rows in entry.content == 0 ? [Scan.Rows.children] : [.changes, .tombstones] {
+                self.scans.append(Scan(rows: rows, folder: position, since: since))
+            }
+            entry.content = item.change.rawValue
+        }
+        self.entries[Int(position)] = entry
+    }
+
+    /// Continues a scan. Returns whether it is complete.
+    private mutating func read(
+        _ scan: inout Scan, from drive: DriveView, _ rowsLeft: inout Int
+    ) throws(StoreError) -> Bool {
+        let family = CatalogFamilies.rows
+        let cursor = drive.view.scan(family, self.keys(of: scan, in: drive.name))
+        if let after = scan.after { cursor.seek(after + [0]) }
+        rowsLeft -= Self.lookupCost
+        while let row = try cursor.next() {
+            switch scan.rows {
+            case .children:
+                self.store(try CatalogView.decode(row.value, of: family, row.key), in: scan.folder)
+            case .tombstones:
+                if let position = self.positions[ItemNumber(atEndOf: row.key)].map(Int.init),
+                    self.entries[position].parent == scan.folder
+                {
+                    self.entries[position].parent = Entry.detached
+                }
+            case .changes:
+                guard !self.isUnchangedFile(row.key, since: scan.since) else { continue }
+                rowsLeft -= 2 * Self.lookupCost
+                if let item = try drive.item(ItemNumber(atEndOf: row.key)) {
+                    self.store(item, in: scan.folder)
+                }
+            }
+            rowsLeft -= 1
+            scan.after = row.key
+            if rowsLeft <= 0 { return false }
+        }
+        return true
+    }
+
+    /// Returns whether a key of the change index is that of a file which is already indexed. Those
+    /// are bounded by `CatalogLimits.changeDelay`. Charging for them could keep the index from ever
+    /// catching up with a bulk upload.
+    private func isUnchangedFile(_ key: [UInt8], since: VersionID) -> Bool {
+        let listed = key.dropLast(8).suffix(8).reduce(0) { $0 << 8 | UInt64($1) }
+        guard listed <= since.rawValue, let position = self.positions[ItemNumber(atEndOf: key)]
+        else { return false }
+        return self.entries[Int(position)].type != .folder
+    }
+
+    private func keys(of scan: Scan, in drive: BucketName) -> KeyRange {
+        let (folder, last) = (self.entries[Int(scan.folder)].number, ItemNumber(rawValue: .max))
+        switch scan.rows {
+        case .children: return KeyRange(prefix: CatalogKeys.children(of: folder, in: drive))
+        case .tombstones:
+            return KeyRange(
+                start: CatalogKeys.itemTombstone(scan.since, last, from: folder, drive),
+                end: KeyRange(prefix: CatalogKeys.itemTombstones(from: folder, drive)).end)
+        case .changes:
+            // A folder's position in the change index may lag behind its change number.
+            let since = scan.since.before(entries: CatalogLimits.changeDelay)
+            return KeyRange(
+                start: CatalogKeys.itemChange(since, last, in: folder, drive),
+                end: KeyRange(prefix: CatalogKeys.itemChanges(of: folder, drive)).end)
+        }
+    }
+
+    /// Reads the dates of new images and videos from their thumbnails' rows, and checks some that
+    /// had no thumbnail again. Returns whether every new one has been looked up.
+    private mutating func readDatesTaken(
+        from drive: DriveView, _ rowsLeft: inout Int
+    ) throws(StoreError) -> Bool {
+        let rechecks = min(self.awaitingThumbnail.count, Self.maxRechecks)
+        for position in self.awaitingThumbnail[..<rechecks] {
+            try self.readDateTaken(at: position, from: drive)
+        }
+        self.awaitingThumbnail.removeFirst(rechecks)
+        while rowsLeft > 0, let position = self.undated.popLast() {
+            rowsLeft -= Self.lookupCost
+            try self.readDateTaken(at: position, from: drive)
+        }
+        return self.undated.isEmpty
+    }
+
+    private mutating func readDateTaken(
+        at position: Int32, from drive: DriveView
+    ) throws(StoreError) {
+        let manifest = ManifestID(rawValue: self.entries[Int(position)].content)
+        guard let row = try drive.view.thumbnails(of: manifest, in: drive.name) else {
+            return self.awaitingThumbnail.append(position)
+        }
+        self.entries[Int(position)].taken = row.taken?.milliseconds
+        self.entries[Int(position)].needsDate = false
+    }
+}

@@ -1,0 +1,97 @@
+package import Primitives
+internal import Wire
+
+/// What a search looks for, and how it sorts the results.
+package struct SearchTerms: Equatable, Sendable {
+    /// The sort order, which also selects the date that `from` and `until` apply to.
+    package enum Order: UInt8, CaseIterable, Sendable {
+        /// By how well the name matches, and then like `modified`.
+        case relevance = 0
+        /// By `Item.modified`, newest first.
+        case modified = 1
+        /// By the item's last change in the drive, newest first.
+        case updated = 2
+        /// By the date taken, or `Item.modified` if it is unknown, newest first.
+        case taken = 3
+    }
+
+    package static let maxTextBytes = CatalogLimits.itemNameBytes.upperBound
+
+    /// The words that a name must contain, in any order. Case and accents are ignored.
+    package let text: String
+    /// The types to find, or empty for all.
+    package var types: [ItemType] = []
+    /// The earliest date to find.
+    package var from: Timestamp?
+    /// The first date that is too late.
+    package var until: Timestamp?
+    package var order = Order.relevance
+
+    /// - Parameter text: At most `maxTextBytes` long.
+    package init(_ text: String = "") { self.text = text }
+}
+
+/// The types by which a search can filter. The files API exposes the case names.
+package enum ItemType: UInt8, CaseIterable, Sendable {
+    case folder, image, video, audio, pdf, document, spreadsheet, presentation, archive, other
+
+    /// Classifies a file by its extension, or else by the media type that its uploader stated.
+    init(of item: Item) {
+        guard let file = item.file else {
+            self = .folder
+            return
+        }
+        let name = item.name.key
+        let suffix = name.lastIndex(of: UInt8(ascii: ".")).map { name[($0 + 1)...] } ?? []
+        let stated = file.head.attributes.contentType ?? ""
+        self =
+            Self.byExtension[String(decoding: suffix, as: UTF8.self)]
+            ?? Self.byMediaType.first { stated.utf8.starts(with: $0.prefix.utf8) }?.type ?? .other
+    }
+
+    private static let byMediaType: [(prefix: String, type: ItemType)] = [
+        ("image/", .image), ("video/", .video), ("audio/", .audio), ("application/pdf", .pdf),
+    ]
+
+    private static let byExtension = Dictionary(
+        uniqueKeysWithValues: Self.allCases.flatMap { type in
+            type.extensions.splitBytes(separator: " ").map { (String($0), type) }
+        })
+
+    private var extensions: String {
+        switch self {
+        case .folder, .other: ""
+        case .image: "arw avif bmp cr2 cr3 dng gif heic heif jpeg jpg jxl nef png svg tif tiff webp"
+        case .video: "3gp avi m4v mkv mov mp4 mpeg mpg mts ogv webm wmv"
+        case .audio: "aac aiff flac m4a mp3 oga ogg opus wav wma"
+        case .pdf: "pdf"
+        case .document: "doc docx epub markdown md odt pages rtf tex txt"
+        case .spreadsheet: "csv numbers ods tsv xls xlsm xlsx"
+        case .presentation: "key odp pps ppsx ppt pptx"
+        case .archive: "7z bz2 gz rar tar tgz xz zip zst"
+        }
+    }
+}
+
+extension SearchTerms: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeString(self.text)
+        writer.writeBytes(self.types.map(\.rawValue))
+        writer.writeOptional(self.from) { $0.write($1) }
+        writer.writeOptional(self.until) { $0.write($1) }
+        writer.write(self.order.rawValue)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        self.init(try reader.readString(field: "text", limit: Self.maxTextBytes))
+        let types = try reader.readBytes(field: "types", limit: ItemType.allCases.count)
+        self.types = types.compactMap(ItemType.init(rawValue:))
+        self.from = try reader.readBool() ? try reader.readTimestamp() : nil
+        self.until = try reader.readBool() ? try reader.readTimestamp() : nil
+        guard let order = Order(rawValue: try reader.read()), self.types.count == types.count else {
+            throw .invalid(field: "search terms", offset: at)
+        }
+        self.order = order
+    }
+}

@@ -1,0 +1,142 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// A search across drives. Each drive's group finds its best results, and the edge merges them.
+package struct DriveSearch: Sendable {
+    /// One page of merged results.
+    package struct Page: Sendable {
+        package fileprivate(set) var results: [SearchResult] = []
+        /// The number of results on all pages.
+        package fileprivate(set) var total = 0
+        package fileprivate(set) var hasMore = false
+        /// The drives that are missing from the results. A team's name stands for its drives and
+        /// shares if those couldn't be listed.
+        package fileprivate(set) var unavailable: Set<BucketName> = []
+        /// Those among `unavailable` whose index is still being built.
+        package fileprivate(set) var indexing: Set<BucketName> = []
+    }
+
+    /// How long to wait for a group, which allows for an election.
+    static let groupTimeout: Duration = .seconds(3)
+    private static let drivesAtOnce = 4
+    /// The most queries that one page spends on building a drive's index.
+    private static let maxIndexingSteps = 500
+
+    private let drives: DriveAccess
+    private let subject: Subject
+    private let terms: SearchTerms
+    /// How long a page waits for a drive's index to be built.
+    package var indexingTimeout: Duration = .seconds(2)
+    /// The position of the previous page's last result.
+    package var after: SearchPosition?
+    /// At most `CatalogLimits.listPage`.
+    package var limit = CatalogLimits.listPage
+
+    package init(_ terms: SearchTerms, for subject: Subject, _ drives: DriveAccess) {
+        self.terms = terms
+        self.subject = subject
+        self.drives = drives
+    }
+
+    /// Searches below one folder.
+    package func page(below folder: DriveItem, deadline: Instant) async throws(DriveError) -> Page {
+        var page = Page()
+        let query = self.query(below: [folder.number], in: folder.drive)
+        page.add(try await self.answer(query, deadline), of: folder.drive, limit: self.limit)
+        return page
+    }
+
+    /// Searches the user's own drive, their teams' drives, and all shares that they haven't
+    /// declined.
+    package func page(deadline: Instant) async -> Page {
+        var page = Page()
+        var tops: [BucketName: [ItemNumber]] = [:]
+        for top in await self.tops(deadline, unavailable: &page.unavailable) {
+            tops[top.drive, default: []].append(top.number)
+        }
+        var rest = tops.sorted { $0.key < $1.key }.map { drive, tops in
+            var query = self.query(
+                below: Array(tops.prefix(CatalogLimits.mountsPerUser)), in: drive)
+            query.includesTops = true
+            return query
+        }[...]
+        // Merging after each batch bounds the memory, however many drives there are.
+        while !rest.isEmpty {
+            let batch = Array(rest.prefix(Self.drivesAtOnce))
+            rest = rest.dropFirst(batch.count)
+            let answers = await DriveAccess.concurrently(batch) {
+                (query) async throws(DriveError) in
+                try await self.answer(query, deadline)
+            }
+            for (query, answer) in zip(batch, answers) {
+                switch answer {
+                case .success(let found): page.add(found, of: query.drive, limit: self.limit)
+                case .failure(.refused): continue
+                case .failure(.access): page.unavailable.insert(query.drive)
+                }
+            }
+        }
+        return page
+    }
+
+    private func tops(_ deadline: Instant, unavailable: inout Set<BucketName>) async -> [DriveItem]
+    {
+        if let item = self.subject.scope?.item { return [item] }
+        let deadline = self.groupDeadline(deadline)
+        let recipients = [self.subject.user] + self.subject.teams.map(\.team)
+        let answers = await DriveAccess.concurrently(recipients) {
+            (recipient) async throws(DriveError) -> [DriveItem] in
+            var subject = Subject(self.subject.user)
+            subject.teams = self.subject.teams.filter { $0.team == recipient }
+            let drives = try await self.drives.teamDrives(of: subject, deadline: deadline)
+            let shares = try await self.drives.shares(with: subject, deadline: deadline)
+            return drives.map { DriveItem(.root, in: $0) }
+                + shares.filter { $0.notice.recipient == recipient && !$0.isHidden }
+                .map(\.notice.item)
+        }
+        var tops = [DriveItem(.root, in: self.subject.user.drive)]
+        for (recipient, answer) in zip(recipients, answers) {
+            switch answer {
+            case .success(let items): tops += items
+            case .failure: unavailable.insert(recipient.drive)
+            }
+        }
+        return tops
+    }
+
+    private func query(below tops: [ItemNumber], in drive: BucketName) -> SearchQuery {
+        var query = SearchQuery(self.terms, below: tops, in: drive, for: self.subject)
+        (query.after, query.limit) = (self.after, self.limit)
+        return query
+    }
+
+    /// Repeats a query while the drive's index is being built.
+    private func answer(
+        _ query: SearchQuery, _ deadline: Instant
+    ) async throws(DriveError) -> SearchPage {
+        let end = self.drives.environment.now + self.indexingTimeout
+        var page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))
+        for _ in 0..<Self.maxIndexingSteps {
+            guard page.status == .indexing, self.drives.environment.now < end else { break }
+            page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))
+        }
+        return page
+    }
+
+    private func groupDeadline(_ deadline: Instant) -> Instant {
+        min(deadline, self.drives.environment.now + Self.groupTimeout)
+    }
+}
+
+extension DriveSearch.Page {
+    fileprivate mutating func add(_ page: SearchPage, of drive: BucketName, limit: Int) {
+        if page.status != .ready { self.unavailable.insert(drive) }
+        if page.status == .indexing { self.indexing.insert(drive) }
+        let merged = (self.results + page.results).sorted { $0.position < $1.position }
+        self.results = Array(merged.prefix(limit))
+        self.total += page.total
+        self.hasMore = self.hasMore || page.hasMore || merged.count > limit
+    }
+}

@@ -1,0 +1,53 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// A user's favorites, which only they can see.
+enum FavoriteOperations {
+    /// Lists the favorites that the user can open and that aren't in the trash.
+    static func list(_ request: FilesRequest) async throws(Refusal) {
+        let favorites = try self.favorites(of: request)
+        let places = try await mappingErrors { () throws(DriveError) in
+            try await favorites.places()
+        }
+        var files: [JSONValue] = []
+        var unavailable: Set<BucketName> = []
+        for (item, result) in places {
+            switch result {
+            case .success(let place):
+                if place.isPresent { files.append(FileDocument.make(place, in: item.drive)) }
+            case .failure(.refused): continue
+            case .failure(.access): unavailable.insert(item.drive)
+            }
+        }
+        await request.respond(
+            .ok, ["files": .array(files), "unavailable": SearchOperations.names(of: unavailable)])
+    }
+
+    static func add(_ request: FilesRequest) async throws(Refusal) {
+        let (file, favorites) = (try request.file, try self.favorites(of: request))
+        let item = DriveItem(try await request.findPresent(file).item.number, in: file.drive)
+        guard try await mappingErrors({ () throws(DriveError) in try await favorites.add(item) })
+        else {
+            throw Refusal(
+                .conflict, code: "too-many-favorites",
+                "You can have at most \(Favorites.maxCount) favorites")
+        }
+        await request.respond(.noContent)
+    }
+
+    static func remove(_ request: FilesRequest) async throws(Refusal) {
+        let (file, favorites) = (try request.file, try self.favorites(of: request))
+        try await mappingErrors { () throws(DriveError) in
+            try await favorites.remove(DriveItem(file.path.start, in: file.drive))
+        }
+        await request.respond(.noContent)
+    }
+
+    private static func favorites(of request: FilesRequest) throws(Refusal) -> UserFavorites {
+        UserFavorites(of: try request.subject, request.drives, deadline: request.deadline)
+    }
+}

@@ -1,0 +1,170 @@
+import Catalog
+import CatalogNames
+import Primitives
+import Testing
+
+/// Searches a drive as a meta node does: with an index that it keeps between queries.
+private final class Searcher {
+    let world: DriveWorld
+    var cache: SearchCache
+
+    init(_ files: [String] = [], capacityBytes: Int = 1 << 20, rowsPerQuery: Int = 1_000) throws {
+        self.world = try DriveWorld()
+        self.cache = SearchCache(capacityBytes: capacityBytes, rowsPerQuery: rowsPerQuery)
+        for file in files { try self.add(file) }
+    }
+
+    /// Stores a file a second after the previous one.
+    func add(_ file: String) throws {
+        self.world.group.pass(.seconds(1))
+        try self.world.change(self.world.put(path(file), createsParents: true))
+    }
+
+    func query(_ terms: SearchTerms = SearchTerms()) -> SearchQuery {
+        SearchQuery(terms, below: [.root], in: self.world.drive, for: ada)
+    }
+
+    func step(_ query: SearchQuery) throws -> SearchPage? {
+        try self.world.group.view.answer(query, using: &self.cache).found(by: SearchQuery.self)
+    }
+
+    func page(_ query: SearchQuery) throws -> SearchPage {
+        for _ in 0..<10_000 {
+            let page = unwrap(try self.step(query))
+            if page.status != .indexing { return page }
+        }
+        throw DriveWorld.Refused()
+    }
+
+    func names(_ terms: SearchTerms) throws -> [String] {
+        try self.page(self.query(terms)).results.map(\.place.item.name.description)
+    }
+}
+
+@Suite struct SearchTests {
+    private static let long = String(repeating: "ab", count: 50)
+
+    @Test(arguments: [
+        ("muller", "Müller.txt", true), ("MÜLLER", "mu\u{308}ller", true),
+        ("2026 rechnung", "Rechnung März 2026.pdf", true), ("strasse", "Straße", true),
+        ("lodz", "Łódź", true), ("file", "ﬁle", true), ("αθηνα", "ΑΘΉΝΑ", true),
+        ("写真", "家族の写真.jpg", true), ("aab", "aaab", true), ("a b", "ba", true),
+        ("rechnung april", "Rechnung März", false), ("ab cd", "acd", false),
+        ("が", "か", false), (long + " x", "x" + long, true), (long + "c", long, false),
+    ])
+    func `words match in any order, without case or accents`(
+        text: String, name: String, isFound: Bool
+    ) throws {
+        #expect(try Searcher([name]).names(SearchTerms(text)) == (isFound ? [name] : []))
+    }
+
+    @Test func `whole names come first, then beginnings of words, and then newer files`() throws {
+        let searcher = try Searcher(["tax.pdf", "old taxes", "new_taxes", "syntax"])
+        #expect(
+            try searcher.names(SearchTerms("tax"))
+                == ["tax.pdf", "new_taxes", "old taxes", "syntax"])
+    }
+
+    @Test func `types and dates filter the results`() throws {
+        let searcher = try Searcher(["a.JPG", "b.pdf", "c.mov"])
+        var terms = SearchTerms()
+        terms.types = [.image, .video]
+        #expect(try searcher.names(terms) == ["c.mov", "a.JPG"])
+        terms.types = []
+        terms.from = try searcher.world.item(path("b.pdf"))?.modified
+        terms.until = try searcher.world.item(path("c.mov"))?.modified
+        #expect(try searcher.names(terms) == ["b.pdf"])
+    }
+
+    @Test func `a photo moves to its date taken once it has a thumbnail`() throws {
+        let searcher = try Searcher(["a.jpg", "b.jpg"])
+        var terms = SearchTerms()
+        terms.order = .taken
+        #expect(try searcher.names(terms) == ["b.jpg", "a.jpg"])
+        let manifest = unwrap(try searcher.world.item(path("b.jpg"))?.file).head.manifest
+        try searcher.world.send(
+            StoreThumbnail(
+                nil, taken: Timestamp(milliseconds: 5), of: manifest, in: searcher.world.drive))
+        #expect(try searcher.names(terms) == ["a.jpg", "b.jpg"])
+        try searcher.add("b.jpg")
+        #expect(try searcher.names(terms) == ["b.jpg", "a.jpg"])
+    }
+
+    @Test func `counts and pages cover only what the user can read`() throws {
+        let searcher = try Searcher(["x/open/1", "x/open/2", "x/open/3", "inbox/4", "5", "6"])
+        let (world, bob) = (searcher.world, user("bob"))
+        for (role, item) in [(DriveRole.viewer, "x/open"), (.uploader, "inbox"), (.editor, "5")] {
+            try world.change(SetGrant(role, to: bob, on: path(item), in: world.drive, by: ada))
+        }
+        let tops = try ["", "x/open", "inbox", "5", "6"].map {
+            unwrap(try world.item(path($0))).number
+        }
+        var query = SearchQuery(SearchTerms(), below: tops, in: world.drive, for: bob)
+        (query.includesTops, query.limit) = (true, 2)
+        var found: [String] = []
+        for hasMore in [true, true, false] {
+            let page = try searcher.page(query)
+            #expect(page.total == 5 && page.hasMore == hasMore)
+            #expect(page.results.allSatisfy { $0.place.folders.isEmpty })
+            found += page.results.map { "\($0.place.item.name) \($0.place.role)" }
+            query.after = page.results.last?.position
+        }
+        #expect(found == ["5 editor", "3 viewer", "2 viewer", "1 viewer", "open viewer"])
+        let stranger = SearchQuery(SearchTerms(), below: tops, in: world.drive, for: user("eve"))
+        #expect(try searcher.step(stranger) == nil)
+    }
+
+    @Test func `a query does bounded work, and later ones read only the changes`() throws {
+        let searcher = try Searcher((0..<100).map { "a/\($0)" }, rowsPerQuery: 40)
+        #expect(try searcher.step(searcher.query())?.status == .indexing)
+        #expect(try searcher.page(searcher.query()).total == 101)
+        try searcher.add("a/new")
+        #expect(try searcher.step(searcher.query())?.total == 102)
+    }
+
+    @Test func `indexes stay within the node's memory limit`() throws {
+        let searcher = try Searcher((0..<20).map { "\($0)" }, capacityBytes: 4_000)
+        #expect(try searcher.page(searcher.query()).total == 20)
+        let other = try DriveWorld(searcher.world.group, owner: user("bob"))
+        let query = SearchQuery(SearchTerms(), below: [.root], in: other.drive, for: other.owner)
+        #expect(try searcher.page(query).status == .ready)
+        #expect(searcher.cache.sizeBytes < 2_000, "the first index was evicted")
+        for number in 20..<50 { try searcher.add("\(number)") }
+        #expect(try searcher.page(searcher.query()).status == .tooLarge)
+    }
+
+    @Test(arguments: 1...6 as ClosedRange<UInt64>)
+    func `the index matches the tree, whatever changes while it is updated`(seed: UInt64) throws {
+        let searcher = try Searcher(capacityBytes: 1 << 24, rowsPerQuery: Int(seed) * 60)
+        let world = searcher.world
+        var fuzzer = try DriveFuzzer(world, seed: seed)
+        var terms = SearchTerms()
+        terms.order = .updated
+        for step in 1...60 {
+            try fuzzer.step()
+            _ = try searcher.step(searcher.query(terms))
+            guard step.isMultiple(of: 6) else { continue }
+            let tree = TreeQuery(below: ItemPath(), in: world.drive, for: ada)
+            let items = unwrap(try world.ask(tree).found).items.sorted {
+                ($0.updated, $0.number) > ($1.updated, $1.number)
+            }
+            let page = try searcher.page(searcher.query(terms))
+            #expect(page.total == items.count)
+            #expect(page.results.map(\.place.item) == Array(items.prefix(CatalogLimits.listPage)))
+        }
+    }
+
+    @Test func `renames, moves, deletions and restores show in the next search`() throws {
+        let searcher = try Searcher(["a/old", "a/b/gone", "c/kept"])
+        let world = searcher.world
+        func names() throws -> [String] { try searcher.names(SearchTerms()).sorted() }
+        #expect(try names() == ["a", "b", "c", "gone", "kept", "old"])
+        try world.change(world.move(path("a/old"), to: path("a/b/new")))
+        try world.change(world.delete(path("a/b/gone")))
+        let folder = try world.change(world.delete(path("a"))).item.number
+        #expect(try names() == ["c", "kept"])
+        try world.change(world.move(ItemPath(from: folder), to: path("c/a")))
+        #expect(try names() == ["a", "b", "c", "kept", "new"])
+        #expect(try searcher.names(SearchTerms("old")) == [])
+    }
+}

@@ -1,0 +1,42 @@
+"""Search, favorites and the details panel."""
+
+import pytest
+from playwright.sync_api import expect
+
+pytestmark = pytest.mark.long
+
+
+def test_enter_searches_shares_too_and_filters_survive_a_reload(ada, user, cluster):
+    friend = cluster.add_user()
+    file = friend.send("PUT", f"content/{friend.name}/beach rules.pdf", b"x", status=201)
+    friend.send("POST", f"files/{file['id']}/grants", {"username": user.name, "role": "viewer"}, status=201)
+    ada.open("Shared with me")
+    expect(ada.link("beach rules.pdf").first).to_be_visible()
+    ada.open("Files")
+    ada.field("Search files").fill("BEACH")
+    ada.key("Enter")
+    expect(ada.link("beach 1.png")).to_be_visible()
+    ada.field("Type").select_option("PDFs")
+    expect(ada.text("1 result", exact=True)).to_be_visible()
+    ada.page.reload()
+    expect(ada.field("Type")).to_have_value("pdf")
+    expect(ada.page.get_by_role("grid").get_by_role("link", name="beach rules.pdf")).to_be_visible()
+    ada.expect_accessible()
+    ada.field("Modified").select_option("Last year")
+    expect(ada.heading("No results")).to_be_visible()
+
+
+def test_a_favorite_is_marked_and_listed_and_has_details(ada, user):
+    user.send("PUT", f"content/{user.name}/trip/plan.txt", b"three", status=200)
+    ada.open("trip")
+    ada.menu_item("plan.txt", "Add to favorites").click()
+    expect(ada.page.get_by_role("img", name="Favorite")).to_have_count(1)
+    ada.open("Favorites")
+    expect(ada.heading("Favorites")).to_be_visible()
+    ada.menu_item("plan.txt", "Details").click()
+    for text in "5 B", "1 previous version", f"Edited by {user.name}":
+        expect(ada.page.get_by_role("dialog").get_by_text(text)).to_be_visible()
+    ada.expect_accessible()
+    ada.key("Escape")
+    ada.menu_item("plan.txt", "Remove from favorites").click()
+    expect(ada.heading("No favorites")).to_be_visible()
