@@ -34,9 +34,11 @@ package struct SearchCache: Sendable {
 
     mutating func put(_ index: SearchIndex, of drive: BucketName) {
         self.sizeBytes += index.sizeBytes
-        while self.sizeBytes > self.capacityBytes,
-            let oldest = self.indexes.min(by: { $0.value.lastUse < $1.value.lastUse })?.key
-        { _ = self.take(oldest) }
+        if self.sizeBytes > self.capacityBytes {
+            // Freeing an eighth more than necessary makes sorting rare.
+            for (oldest, _) in self.indexes.mapValues(\.lastUse).sorted(by: { $0.value < $1.value })
+            where self.sizeBytes > self.capacityBytes / 8 * 7 { _ = self.take(oldest) }
+        }
         self.uses += 1
         self.indexes[drive] = (index, self.uses)
     }
