@@ -1138,6 +1138,11 @@ paths:
               properties:
                 username: {type: string, maxLength: 40, description: The name of a user or team}
                 role: {$ref: "#/components/schemas/Role"}
+                expires_at:
+                  type: string
+                  format: date-time
+                  nullable: true
+                  description: When the grant is revoked, or null for never. If omitted, an existing grant keeps its date
       responses:
         "201": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
@@ -1287,7 +1292,7 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [file, shared_by, team, shared_at, hidden]
+                      required: [file, shared_by, team, shared_at, state]
                       properties:
                         file:
                           anyOf:
@@ -1299,11 +1304,11 @@ paths:
                           nullable: true
                           description: The team that the item is shared with, or null if it is shared with the user directly
                         shared_at: {type: string, format: date-time}
-                        hidden: {type: boolean}
+                        state: {type: string, enum: [pending, accepted, declined]}
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/with-me/{id}:
     patch:
-      summary: Hide a shared item from the list, or show it again
+      summary: Accept or decline a share. Only accepted shares appear in the user's sync clients
       parameters:
         - {$ref: "#/components/parameters/id"}
       requestBody:
@@ -1312,11 +1317,63 @@ paths:
           application/json:
             schema:
               type: object
-              required: [hidden]
+              required: [state]
               properties:
-                hidden: {type: boolean}
+                state: {type: string, enum: [accepted, declined]}
       responses:
-        "204": {description: The list is updated. The user keeps their role}
+        "204": {description: The answer is recorded. The user keeps their role}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/notifications:
+    get:
+      summary: List the user's notifications, newest first
+      description: >
+        Events of one kind on one item are combined. The last 100 notifications are kept, and read ones are dropped
+        first. That of a share counts as read once the share is accepted or declined, and ends with the share.
+      responses:
+        "200":
+          description: The notifications
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [notifications, unread]
+                properties:
+                  unread: {type: integer}
+                  notifications:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, kind, file_id, name, actors, count, time, share_state, read]
+                      properties:
+                        id: {type: string, description: Changes when another event is added}
+                        kind:
+                          type: string
+                          enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset]
+                        file_id: {type: string, description: The item or drive that it concerns}
+                        name: {type: string, description: The item's name at the time}
+                        actors:
+                          type: array
+                          items: {type: string}
+                          description: Up to three users who caused it. For filesReceived, the names that senders gave
+                        count: {type: integer, description: The number of events}
+                        time: {type: string, format: date-time}
+                        share_state: {type: string, nullable: true, enum: [pending, accepted, declined, null]}
+                        read: {type: boolean}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/notifications/read:
+    post:
+      summary: Mark notifications as read
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [ids]
+              properties:
+                ids: {type: array, maxItems: 100, items: {type: string, pattern: "^[0-9]{1,19}$"}}
+      responses:
+        "204": {description: They are marked. Unknown IDs are ignored}
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/by-me:
     get:
@@ -2005,7 +2062,7 @@ paths:
                   hidden:
                     type: array
                     items: {type: string}
-                    description: The IDs of shares without a mount, such as those that the user has hidden
+                    description: The IDs of shares without a mount, such as those that the user hasn't accepted
                   revoked:
                     type: array
                     items: {type: string}
@@ -2076,6 +2133,11 @@ paths:
         find out what changed in a folder.
       parameters:
         - {name: since, in: query, schema: {type: string}, description: The `state` of the previous response}
+        - name: account
+          in: query
+          schema: {type: boolean}
+          description: >
+            Also send a message with the ID `account` when the user's notifications or shares change. WebSocket only
         - name: wait
           in: query
           schema: {type: integer, minimum: 0, maximum: 60, default: 30}
@@ -2280,6 +2342,7 @@ components:
         role: {$ref: "#/components/schemas/Role"}
         granted_by: {type: string}
         granted_at: {type: string, format: date-time}
+        expires_at: {type: string, format: date-time, nullable: true}
         through: {$ref: "#/components/schemas/File"}
     LinkURL:
       type: object
@@ -2515,6 +2578,8 @@ components:
         owner: {type: string}
         uploaded_by: {type: string}
         locked_by: {type: string, description: "The holder of a lock that covers the item, if any. Only in lists of children"}
+        shared: {type: boolean, description: "Present if the item has grants of its own. Only in lists of children, for managers"}
+        has_links: {type: boolean, description: "Present if the item has links. Only in lists of children, for managers"}
         status: {type: string, enum: [uploading, uploaded, deleted]}
         created_at: {type: string, format: date-time}
         updated_at: {type: string, format: date-time}

@@ -5,7 +5,8 @@ import Primitives
 
 /// Listing a user's drives and shares, looking up many items at once, and watching for changes.
 extension DriveAccess {
-    /// Returns the current shares with the user and their teams, including hidden ones.
+    /// Returns the current shares with the user and their teams, including declined ones. All
+    /// current shares of one item have the same state.
     ///
     /// - Parameter includesRevoked: Whether to add those that were revoked in the last 90 days.
     package func shares(
@@ -16,7 +17,8 @@ extension DriveAccess {
             var last: DriveItem?
             while true {
                 let page = try await self.query(
-                    SharesQuery(with: recipient, after: last), deadline: deadline)
+                    SharesQuery(with: recipient, for: subject.user, after: last), deadline: deadline
+                )
                 // Skip what the user has shared with their own teams.
                 shares += page.filter {
                     ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != subject.user
@@ -25,7 +27,31 @@ extension DriveAccess {
                 if page.count < CatalogLimits.listPage { break }
             }
         }
+        var answers: [DriveItem: ShareState] = [:]
+        for share in shares where share.revoked == nil && share.state != .pending {
+            if answers[share.notice.item] != .declined { answers[share.notice.item] = share.state }
+        }
+        for index in shares.indices {
+            shares[index].state = answers[shares[index].notice.item] ?? shares[index].state
+        }
         return shares
+    }
+
+    /// Accepts or declines an item that is shared with the user or with their teams.
+    ///
+    /// - Throws: `.refused(.noSuchItem)` if it isn't.
+    package func answerShare(
+        of item: DriveItem, for subject: Subject, isDeclined: Bool, deadline: Instant
+    ) async throws(DriveError) {
+        let recipients = try await self.shares(with: subject, deadline: deadline)
+            .filter { $0.notice.item == item }.map(\.notice.recipient)
+        guard !recipients.isEmpty else { throw .refused(.noSuchItem) }
+        for recipient in recipients {
+            let answer = AnswerShare(
+                item, by: subject.user, in: recipient == subject.user ? nil : recipient,
+                isDeclined: isDeclined)
+            _ = try await self.submit(answer, deadline: deadline)
+        }
     }
 
     /// Returns the drives of the user's teams.

@@ -38,10 +38,13 @@ package struct DriveHandle<Failure: Error> {
     ///
     /// - Parameter after: The `nextKey` of the previous page, or `nil` for the first page.
     package func page(
-        of folder: ItemPath, after: [UInt8]? = nil, limit: Int = CatalogLimits.itemPage
+        of folder: ItemPath, after: [UInt8]? = nil, limit: Int = CatalogLimits.itemPage,
+        withSharing: Bool = false
     ) async throws(Failure) -> FolderPage {
-        try await self.query(
-            ChildrenQuery(of: folder, in: self.name, for: self.subject, after: after, limit: limit))
+        var query = ChildrenQuery(
+            of: folder, in: self.name, for: self.subject, after: after, limit: limit)
+        query.withSharing = withSharing
+        return try await self.query(query)
     }
 
     /// Returns all children of a folder, which may be in the trash. Pages are fetched on demand.
@@ -164,12 +167,16 @@ package struct DriveHandle<Failure: Error> {
     }
 
     /// Grants a user or team a role on an item, or revokes the grant if `role` is `nil`.
+    ///
+    /// - Parameter expires: When the grant expires, or `nil` to keep that as it is.
     @discardableResult
     package func setRole(
-        _ role: DriveRole?, of recipient: UserName, on path: ItemPath
+        _ role: DriveRole?, of recipient: UserName, on path: ItemPath,
+        expires: NewSetting<Timestamp>? = nil
     ) async throws(Failure) -> LocatedItem {
-        try await self.change(
-            SetGrant(role, to: recipient, on: path, in: self.name, by: self.subject))
+        var set = SetGrant(role, to: recipient, on: path, in: self.name, by: self.subject)
+        set.expires = expires
+        return try await self.change(set)
     }
 
     /// Releases a lock that covers an item: the user's own, or as a manager, anyone's.

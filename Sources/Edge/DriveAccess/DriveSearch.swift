@@ -93,7 +93,7 @@ package struct DriveSearch: Sendable {
             let drives = try await self.drives.teamDrives(of: subject, deadline: deadline)
             let shares = try await self.drives.shares(with: subject, deadline: deadline)
             return drives.map { DriveItem(.root, in: $0) }
-                + shares.filter { $0.notice.recipient == recipient && !$0.isHidden }
+                + shares.filter { $0.notice.recipient == recipient && $0.state != .declined }
                 .map(\.notice.item)
         }
         var tops = [DriveItem(.root, in: self.subject.user.drive)]

@@ -100,8 +100,10 @@ extension FilesRoute {
         .init(.post, "files/{}/links/{}/reveal", LinkOperations.reveal),
         .init(.get, "mounts", for: .allFiles, MountOperations.list),
         .init(.get, "shares/with-me", ShareOperations.withMe),
-        .init(.patch, "shares/with-me/{}", for: .allFiles, ShareOperations.hide),
+        .init(.patch, "shares/with-me/{}", for: .allFiles, ShareOperations.answer),
         .init(.get, "shares/by-me", for: .allFiles, ShareOperations.byMe),
+        .init(.get, "me/notifications", for: .users, InboxOperations.list),
+        .init(.post, "me/notifications/read", for: .users, InboxOperations.markRead),
     ]
 
     /// The paths below `/f/` that `POST /v1/download-urls` signs: a file's ID, and its version.

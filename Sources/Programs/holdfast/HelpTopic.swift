@@ -133,8 +133,8 @@ struct HelpTopic: Sendable {
             link     show: {"link": {"target", "expires", …}, "valid", "reason"}
                      PATH --list: {"id", "label", "created", "expires", "role", …}
             trash    {"id", "path", "isFolder", "sizeBytes", "deleted", "deletedBy"}
-            share    {"user", "role", "path", "granted", "grantedBy"}
-                     --with-me: {"id", "path", "name", "role", "shared", "sharedBy"}
+            share    {"user", "role", "path", "granted", "grantedBy", "expires"}
+                     --with-me: {"id", "path", "name", "role", "state", "sharedBy", …}
             team     list: {"team", "created", "members"}; members: {"user", "role"}
             audit    {"time", "user", "action", "name", "description", "details", …}
             key      list: {"key", "kind", "owner", "state"}; create: also "secret"

@@ -1,5 +1,6 @@
 import FileClient
 import IORuntime
+import Primitives
 import Settings
 
 struct ShareCommand {
@@ -7,19 +8,22 @@ struct ShareCommand {
         name: "share", summary: "share files with others, and see who locks them",
         help: """
             Usage: holdfast share PATH [--json]
-                   holdfast share PATH --with NAME [--role viewer|uploader|editor|manager]
+                   holdfast share PATH --with NAME [--role ROLE] [--expires DURATION]
                    holdfast share PATH --revoke NAME
                    holdfast share --with-me|--by-me [--json]
+                   holdfast share accept|decline NAME|ID
 
             Without options, list who has access to a file or folder: user, role, time of
             the grant (UTC), and the folder that grants it. A role on a folder applies to
             everything in it. To share without an account, see holdfast link --help.
+            What others share with you appears in your sync clients once you accept it.
 
               --with NAME        grant a role to a user or team, or change their role:
                                    viewer    can read (default)
                                    uploader  can add files to a folder, but not see it
                                    editor    can read, write, delete and restore
                                    manager   can also share and delete permanently
+              --expires DURATION revoke the role after a time, such as 12h or 30d, or never
               --revoke NAME      remove the role of a user or team
               --with-me          list what is shared with you
               --by-me            list what you have shared
@@ -29,10 +33,10 @@ struct ShareCommand {
 
             """,
         parser: ClientCommand.parser(
-            flags: ["with-me", "by-me", "json"], values: ["with", "role", "revoke"],
-            operands: 0...1, operandName: "PATH"),
+            flags: ["with-me", "by-me", "json"], values: ["with", "role", "expires", "revoke"],
+            operands: 0...2, operandName: "PATH"),
         run: { options, environment async throws(CommandError) in
-            let command = try ShareCommand(options)
+            let command = try ShareCommand(options, now: environment.wallClock)
             let drives = try await ClientCommand.drives(options, environment, for: "share")
             return try await command.run(drives)
         })
@@ -41,21 +45,32 @@ struct ShareCommand {
         case withMe
         case byMe
         case show(String)
-        case share(String, with: String, ShareRole)
+        case share(String, with: String, ShareRole, expires: Timestamp??)
+        case answer(String, isAccepted: Bool)
         case revoke(String, from: String)
     }
 
     private let action: Action
     private let isJSON: Bool
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    private static let expiresSecondsRange: ClosedRange<Int64> = 1...(3_650 * 86_400)
+
+    init(_ options: ParsedOptions, now: Timestamp) throws(CommandError) {
         self.isJSON = options.flag("json")
         let given = ["with", "revoke", "with-me", "by-me"].filter { options.isGiven($0) }
         guard given.count < 2 else {
             throw .usage("options '--\(given[0])' and '--\(given[1])' cannot be used together")
         }
-        guard !options.isGiven("role") || options.isGiven("with") else {
-            throw .option("role", requires: "--with")
+        for option in ["role", "expires"] where options.isGiven(option) && given != ["with"] {
+            throw .option(option, requires: "--with")
+        }
+        if options.operands.count == 2 {
+            let (verb, name) = (options.operands[0], options.operands[1])
+            guard ["accept", "decline"].contains(verb), given.isEmpty else {
+                throw .usage("unexpected argument '\(name)'")
+            }
+            self.action = .answer(name, isAccepted: verb == "accept")
+            return
         }
         if let list = given.first, list.hasSuffix("-me") {
             guard options.operands.isEmpty else { throw .usage("--\(list) takes no PATH") }
@@ -69,12 +84,27 @@ struct ShareCommand {
             throw .usage("option '--json' cannot be used with --\(option)")
         }
         if let user = options.value("with") {
-            self.action = .share(path, with: user, try Self.role(options, default: .viewer))
+            self.action = .share(
+                path, with: user, try Self.role(options, default: .viewer),
+                expires: try Self.expiry(options, now: now))
         } else if let user = options.value("revoke") {
             self.action = .revoke(path, from: user)
         } else {
             self.action = .show(path)
         }
+    }
+
+    private static func expiry(
+        _ options: ParsedOptions, now: Timestamp
+    ) throws(CommandError) -> Timestamp?? {
+        guard options.value("expires") != "never" else { return .some(nil) }
+        do throws(SettingsError) {
+            let sources = SettingSources(options: options)
+            guard let seconds = try sources.seconds("expires", in: Self.expiresSecondsRange) else {
+                return nil
+            }
+            return now + .seconds(seconds)
+        } catch { throw .settings(error) }
     }
 
     /// Parses `--role`, or returns `fallback` if the option is absent.
@@ -97,10 +127,12 @@ struct ShareCommand {
             case .show(let path):
                 let file = try await drives.existing(path)
                 return self.write(try await drives.grants(on: file), owner: file.owner)
-            case .share(let path, let user, let role):
+            case .share(let path, let user, let role, let expires):
                 let file = try await drives.existing(path)
-                try await drives.share(file, with: user, as: role)
+                try await drives.share(file, with: user, as: role, expires: expires)
                 return Self.say("\(user) now has the \(role) role on \(file.path)")
+            case .answer(let name, let isAccepted):
+                return try await Self.answer(name, isAccepted: isAccepted, drives)
             case .revoke(let path, let user):
                 let file = try await drives.existing(path)
                 let left = try await drives.unshare(file, from: user)
@@ -116,6 +148,22 @@ struct ShareCommand {
         } catch { throw .transfer(error) }
     }
 
+    private static func answer(
+        _ name: String, isAccepted: Bool, _ drives: DriveClient
+    ) async throws(FileClientError) -> Int32 {
+        let files = try await drives.sharedWithMe().map(\.file).filter {
+            [$0.id, $0.path, $0.name, $0.name + "/"].contains(name)
+        }
+        guard let file = files.first, files.allSatisfy({ $0.id == file.id }) else {
+            ErrorLine.write(
+                (files.isEmpty ? "no share is named" : "several shares are named")
+                    + " '\(name)'; holdfast share --with-me lists their IDs")
+            return ExitStatus.failure
+        }
+        try await drives.answerShare(of: file.id, isAccepted: isAccepted)
+        return Self.say("\(isAccepted ? "Accepted" : "Declined") \(file.name)")
+    }
+
     static func say(_ text: String) -> Int32 {
         Terminal.write(TransferText.printable(text) + "\n", to: .output)
             ? ExitStatus.success : ExitStatus.failure
@@ -129,6 +177,7 @@ struct ShareCommand {
         let path: String?
         let granted: String?
         let grantedBy: String?
+        var expires: String?
     }
 
     /// - Parameter owner: The owner to list before the grants, if any.
@@ -140,13 +189,14 @@ struct ShareCommand {
         lines += grants.map {
             GrantLine(
                 user: $0.user, role: $0.role, path: $0.shared.path, granted: $0.granted,
-                grantedBy: $0.grantedBy)
+                grantedBy: $0.grantedBy, expires: $0.expires)
         }
         return self.write(lines) { line in
             guard let path = line.path, let granted = line.granted else {
                 return [line.user, line.role]
             }
-            return [line.user, line.role, ListTime.text(granted), path]
+            let until = line.expires.map { " (until \(ListTime.text($0)))" } ?? ""
+            return [line.user, line.role, ListTime.text(granted), path + until]
         }
     }
 
@@ -159,7 +209,7 @@ struct ShareCommand {
         let shared: String
         let sharedBy: String
         let team: String?
-        let isHidden: Bool
+        let state: String
     }
 
     private func write(_ shares: [ReceivedShare]) -> Int32 {
@@ -167,14 +217,14 @@ struct ShareCommand {
             ShareLine(
                 id: $0.file.id, path: $0.file.path, name: $0.file.name,
                 isFolder: $0.file.isFolder, role: $0.role, shared: $0.shared,
-                sharedBy: $0.sharedBy, team: $0.team, isHidden: $0.isHidden)
+                sharedBy: $0.sharedBy, team: $0.team, state: $0.state)
         }
         return self.write(lines) { line in
             [
                 line.sharedBy, line.role, ListTime.text(line.shared), line.path,
                 line.name + (line.isFolder ? "/" : "")
                     + (line.team.map { " (with \($0))" } ?? "")
-                    + (line.isHidden ? " (hidden)" : ""),
+                    + (line.state == "accepted" ? "" : " (\(line.state))"),
             ]
         }
     }

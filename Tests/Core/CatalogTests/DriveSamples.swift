@@ -288,7 +288,7 @@ enum DriveSamples {
             AnyCommand(SetGrant(.editor, to: user("bob"), on: path("c"), in: drive, by: ada)),
             AnyCommand(SetGrant(nil, to: user("bob"), on: deep, in: drive, by: ada)),
             AnyCommand(RecordShare(notice)), AnyCommand(ConfirmNotice(notice)),
-            AnyCommand(HideShare(notice.item, of: notice.recipient, isHidden: true)),
+            AnyCommand(AnswerShare(notice.item, by: notice.recipient, isDeclined: true)),
             AnyCommand(
                 CreateDriveLink(
                     UsersTests.token(3), to: path("c"), in: drive, by: ada, label: "for you",
@@ -296,7 +296,9 @@ enum DriveSamples {
             AnyCommand(DeleteDriveLink(UsersTests.token(3), in: drive, by: ada)),
             AnyCommand(DeleteOwnAccessKey(unwrap(AccessKeyID("HF1")), of: ada.owner)),
             AnyCommand(RemoveUser(user("bob"), heir: ada)),
-        ] + self.transfers + self.locks + [AnyCommand(RemoveUser(ada, heir: nil))]
+        ] + InboxTests.samples + self.transfers + self.locks + [
+            AnyCommand(RemoveUser(ada, heir: nil))
+        ]
     }
 
     static func results() throws -> [CommandResult] {
@@ -344,7 +346,7 @@ enum DriveSamples {
         AnyQuery(NestedLinksQuery(below: DriveItem(.root, in: drive), for: ada, start: [1])),
         AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamQuery(user("design"))),
         AnyQuery(TeamsQuery(after: user("design"))), AnyQuery(JobsQuery(of: ada)),
-        AnyQuery(MountsQuery(of: ada)),
+        AnyQuery(MountsQuery(of: ada)), AnyQuery(InboxQuery(of: ada)),
         AnyQuery(LocksQuery(deep, in: drive, for: subject, at: Timestamp(milliseconds: 5))),
         AnyQuery(FilesQuery(in: .root, of: drive, for: subject, after: [1])),
         AnyQuery(ContentsQuery([.init(.root, version: revision)], in: drive, for: subject)),
@@ -406,7 +408,7 @@ enum DriveSamples {
                 AnyQuery(FavoritesQuery(of: ada)),
                 AnyQuery(ActivityQuery(of: DriveItem(.root, in: world.drive), for: ada)),
                 AnyQuery(GrantsQuery(on: nil, in: world.drive, for: ada)),
-                AnyQuery(SharesQuery(with: ada)),
+                AnyQuery(SharesQuery(with: ada)), AnyQuery(InboxQuery(of: ada)),
                 AnyQuery(DriveLinkQuery(UsersTests.token(3), in: ada.slot)),
                 AnyQuery(DriveLinksQuery(to: path("Ä"), in: world.drive, for: ada)),
                 AnyQuery(AllDriveLinksQuery(in: world.drive, for: ada)),

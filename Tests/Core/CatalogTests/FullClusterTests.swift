@@ -6,10 +6,11 @@ import Testing
     /// Commands that sign in, lower or revoke access, or that reading needs afterwards.
     private static let accessCommands: Set = [
         "CreateUserSession", "TouchUserSession", "OpenSession", "SetMounts", "CountDownload",
-        "SetGrant", "RecordShare", "ConfirmNotice", "HideShare", "ChangeDriveLink",
+        "SetGrant", "RecordShare", "ConfirmNotice", "AnswerShare", "ChangeDriveLink",
         "SetMembership", "SetTeamMember", "ChangeUser", "SetPassword", "InviteUser",
         "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseLinkEpoch",
         "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "SetNodeAddress",
+        "RecordNotification", "ConfirmNotification", "MarkNotificationsRead",
         "FenceWriter",
     ]
     private static let removingVerbs = [

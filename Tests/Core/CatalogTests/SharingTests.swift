@@ -134,6 +134,46 @@ import Testing
         #expect(try shares() == [])
     }
 
+    @Test func `an expired grant stops working before its row is removed, then is revoked`() throws
+    {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        var grant = self.grant(.viewer, on: path("a"), world)
+        grant.expires = .value(world.group.time + .seconds(60))
+        try world.change(grant)
+        // A new role keeps the date.
+        try world.change(self.grant(.editor, on: path("a"), world))
+        try world.send(
+            LockItem(
+                .new(DriveSamples.lockToken, Lock.Terms()), on: path("a"), in: world.drive,
+                by: self.bob, seconds: 600))
+        world.group.pass(.seconds(61))
+        try world.change(world.put(path("b")))
+        #expect(try self.find(path("a"), world) == .absent)
+        #expect(try world.send(world.put(path("a"))) == .driveRefused(.locked))
+
+        try world.expireRows()
+        try world.change(world.put(path("a")))
+        #expect(try world.ask(GrantsQuery(on: nil, in: world.drive, for: ada)).found == [])
+        #expect(try world.group.view.shareNotices(limit: 9).map(\.role) == [nil])
+    }
+
+    @Test func `managers can't extend their own access`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a/b"), createsParents: true))
+        let end = world.group.time + .seconds(60)
+        var grant = self.grant(.manager, on: path("a"), world)
+        grant.expires = .value(end)
+        try world.change(grant)
+        for item in ["a", "a/b"] {
+            var own = self.grant(.manager, on: path(item), world, by: self.bob)
+            own.expires = NewSetting(nil)
+            try world.change(own)
+        }
+        let grants = unwrap(try world.ask(GrantsQuery(on: nil, in: world.drive, for: ada)).found)
+        #expect(grants.map(\.grant.expires) == [end, end])
+    }
+
     @Test func `a link works until it expires or is revoked`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))

@@ -200,6 +200,8 @@ struct SlotMoveGroups {
         var notice = unwrap(try self.source.view.shareNotices(limit: 1).first)
         notice.recipient = Self.user
         try world.send(RecordShare(notice))
+        let queued = unwrap(try self.source.view.queuedNotifications(limit: 1).first)
+        try world.send(RecordNotification(queued, for: Self.user))
         let link = unwrap(
             TokenHash(
                 sha256: Array(folder.utf8) + Array(repeating: 1, count: 32 - folder.utf8.count)))

@@ -105,7 +105,9 @@ import Testing
         try APIClient.run { ada, ben in
             for name in ["plans", "notes"] {
                 try await ada.create("ada/\(name)/sub/1")
-                try await ada.grant("editor", on: try await ada.id("ada/\(name)"), to: "ben")
+                let id = try await ada.id("ada/\(name)")
+                try await ada.grant("editor", on: id, to: "ben")
+                try await ben.accept(id)
             }
             try await ada.createTeam((ben, "editor"))
             try await ben.eventually { try await ben.get("mounts").list("mounts").count == 3 }

@@ -170,7 +170,9 @@ enum RoleTable {
         Row("POST files/<file>/links/<0123>/reveal", managers, 404),
         Row("GET mounts", unscoped),
         Row("GET shares/with-me", signedIn),
-        Row("PATCH shares/with-me/<root>", #"{"hidden": true}"#, grantees, 204),
+        Row("PATCH shares/with-me/<root>", #"{"state": "declined"}"#, grantees, 204),
+        Row("GET me/notifications", unscoped),
+        Row("POST me/notifications/read", #"{"ids": []}"#, unscoped, 204),
         Row("GET shares/by-me", unscoped),
     ]
 }

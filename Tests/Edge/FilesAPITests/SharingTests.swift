@@ -1,4 +1,5 @@
 import Formats
+import Primitives
 import SimulatedAPI
 import Testing
 
@@ -27,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func `a share is listed without revealing where it is, and can be hidden`() throws {
+    @Test func `a share is listed without revealing where it is`() throws {
         try Self.run { ada, ben, plans in
             try await ben.expect(404, "GET files/\(plans)")
             try await ada.grant("editor", on: plans, to: "ben")
@@ -39,9 +40,60 @@ import Testing
             try await ben.get("files/\(plans)/children").has(["files": [["path": "\(plans)/a.txt"]]]
             )
             try await ben.expect(404, "GET content/ada/secret/other.txt")
+        }
+    }
 
-            try await ben.expect(204, "PATCH shares/with-me/\(plans)", ["hidden": true])
-            try await ben.get("shares/with-me").has(["shares": [["hidden": true]]])
+    @Test func `a share is mounted only while it is accepted, and is pending if shared again`()
+        throws
+    {
+        try Self.run { ada, ben, plans in
+            try await ada.grant("editor", on: plans, to: "ben")
+            try await ben.eventually { try await ben.get("shares/with-me").list("shares") != [] }
+            try await ben.get("mounts").has(["mounts": [], "hidden": ["\(plans)"]])
+            for (state, count) in [("accepted", 1), ("declined", 0), ("accepted", 1)] {
+                try await ben.expect(204, "PATCH shares/with-me/\(plans)", ["state": "\(state)"])
+                expectEqual(try await ben.get("mounts").list("mounts").count, count)
+            }
+            for (role, state) in [("viewer", "accepted"), ("editor", "pending")] {
+                try await ada.grant(role, on: plans, to: "ben")
+                try await ada.wait(.seconds(1))
+                try await ben.get("shares/with-me").has(["shares": [["state": "\(state)"]]])
+                try await ada.expect(204, "DELETE files/\(plans)/grants/ben")
+                try await ada.wait(.seconds(1))
+            }
+        }
+    }
+
+    @Test func `a share expires in an idle drive, with the links that its user created`() throws {
+        try Self.run { ada, ben, plans in
+            func body(_ time: String) -> JSONValue {
+                ["username": "ben", "role": "manager", "expires_at": .text(time)]
+            }
+            let line = "POST files/\(plans)/grants"
+            try await ada.expect(400, line, body("2001-01-01T00:00:00Z"))
+            let now = try await ada.get("files/\(plans)").string("created_at")
+            let end = ISOTime.text(nanoseconds: (ISOTime.nanoseconds(of: now) ?? 0) + 8_000_000_000)
+            try await ada.expect(201, line, body(end))
+            let file = try await ben.id("\(plans)/a.txt")
+            let link = try await ben.link(file).string("path")
+            try await ben.get(link)
+            try await ada.wait(.seconds(15))
+            try await ben.expect(404, "GET files/\(plans)")
+            try await ben.expect(404, "GET \(link)")
+            try await ben.get("mounts").has(["revoked": ["\(plans)"]])
+        }
+    }
+
+    @Test func `listings mark shared items, but only for managers`() throws {
+        try Self.run { ada, ben, plans in
+            let secret = try await ada.id("ada/secret")
+            try await ada.grant("editor", on: secret, to: "ben")
+            try await ada.grant("viewer", on: plans, to: "ben")
+            _ = try await ada.link(try await ada.id("ada/secret/other.txt"))
+            let target = "files/\(secret)/children?fields=shared,has_links"
+            let marks: [JSONValue] = [["has_links": true], ["shared": true]]
+            expectEqual(try await ada.get(target).list("files"), marks)
+            expectEqual(try await ben.get(target).list("files"), [.object([]), .object([])])
         }
     }
 

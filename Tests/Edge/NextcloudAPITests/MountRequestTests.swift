@@ -150,13 +150,13 @@ import Testing
         }
     }
 
-    @Test func `deleting a share hides it, and revoking it frees its name`() throws {
+    @Test func `deleting a share declines it, and revoking it frees its name`() throws {
         try Self.run { dora, carl in
             let id = try await carl.id(of: "x/Plans")
             try await dora.expect(204, "DELETE Plans (carl)")
             expectEqual(try await dora.permissions().keys.sorted(), ["", "plans/"])
             try await carl.expectFile("x/Plans/a/b.txt", "old")
-            try await dora.api.expect(204, "PATCH shares/with-me/\(id)", ["hidden": false])
+            try await dora.api.accept(id)
             try await dora.waitFor("Plans (carl)/", permissions: Self.editable)
             try await carl.api.expect(204, "DELETE files/\(id)/grants/dora")
             try await dora.waitFor("Plans (carl)/", permissions: nil)

@@ -31,6 +31,18 @@ def test_shares_are_listed_for_both_users_until_they_are_revoked(ada, bob, notes
     wait_for("bob no longer sees the share", lambda: "notes" not in shared_with(bob))
 
 
+def test_a_share_with_an_expiration_date_is_accepted_and_declined_by_name(ada, bob, notes):
+    ada.run("share", notes, "--with", bob, "--expires", "7d")
+    assert ada.json("share", notes)[1]["expires"] and "(until " in ada.run("share", notes)
+    assert wait_for("bob sees the share", lambda: shared_with(bob).get("notes"))["state"] == "pending"
+    for verb, state in [("accept", "accepted"), ("decline", "declined")]:
+        bob.run("share", verb, "notes")
+        assert shared_with(bob)["notes"]["state"] == state
+    bob.stderr(FAILED, "share", "accept", "other")
+    ada.run("share", notes, "--with", bob, "--expires", "never")
+    assert "expires" not in ada.json("share", notes)[1]
+
+
 def test_share_rejects_unknown_users_roles_and_drives(ada, notes):
     ada.stderr(NOT_FOUND, "share", notes, "--with", "no-such-user")
     ada.stderr(USAGE, "share", notes, "--with", "admin", "--role", "king")

@@ -8,6 +8,8 @@ import urllib.parse
 import xml.etree.ElementTree as xml
 import zlib
 
+from support.cluster import wait_for
+
 
 def run(*command, **options):
     """Runs a program that must succeed, and returns its output and errors."""
@@ -41,9 +43,12 @@ def top_level(user):
 
 
 def share(owner, path, recipient, role="editor"):
-    """Shares an item of the owner's drive, and returns its ID."""
+    """Shares an item of the owner's drive, accepts it, and returns its ID."""
     item = owner.send("GET", f"files?path={owner.name}/{path}")["id"]
     owner.send("POST", f"files/{item}/grants", {"username": recipient.name, "role": role}, status=201)
+    wait_for("the share has arrived",
+             lambda: any(share["file"]["id"] == item for share in recipient.send("GET", "shares/with-me")["shares"]))
+    recipient.send("PATCH", f"shares/with-me/{item}", {"state": "accepted"}, status=204)
     return item
 
 

@@ -83,6 +83,14 @@ extension APIClient {
         throw Stop()
     }
 
+    /// Accepts a share as soon as it has arrived.
+    package func accept(_ id: String) async throws {
+        try await self.eventually {
+            let line = "PATCH shares/with-me/\(id)"
+            return try await self.request(line, ["state": "accepted"]).status.isSuccess
+        }
+    }
+
     /// Splits a request line as `request` describes it.
     static func parse(_ line: String) -> (method: String, target: String) {
         let method = line.utf8.prefix { $0 != UInt8(ascii: " ") }

@@ -135,7 +135,7 @@ package struct DAVClient: Sendable {
         return response
     }
 
-    /// Shares an item of the user's drive through the files API, and returns the item's ID.
+    /// Shares an item of the user's drive through the files API, accepts it, and returns its ID.
     @discardableResult
     package func share(
         _ path: String, with recipient: DAVClient, as role: String = "editor",
@@ -146,6 +146,7 @@ package struct DAVClient: Sendable {
             201, "POST files/\(id)/grants",
             ["username": .text(recipient.api.name), "role": .text(role)],
             sourceLocation: sourceLocation)
+        try await recipient.api.accept(id)
         return id
     }
 

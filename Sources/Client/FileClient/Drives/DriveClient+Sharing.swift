@@ -1,5 +1,6 @@
 import Formats
 import HTTPSyntax
+import Primitives
 
 /// A user's role on a shared file or folder.
 package enum ShareRole: String, CaseIterable, Sendable {
@@ -21,6 +22,8 @@ package struct FileGrant: Equatable, Sendable {
     package let grantedBy: String
     /// The time of the grant, as formatted by the edge.
     package let granted: String
+    /// When the grant expires, as formatted by the edge, or `nil` if it never does.
+    package let expires: String?
     /// The shared file or folder. The role applies to everything in it.
     package let shared: DriveFile
 
@@ -32,6 +35,7 @@ package struct FileGrant: Equatable, Sendable {
         self.role = role
         self.grantedBy = value["granted_by"]?.text ?? ""
         self.granted = value["granted_at"]?.text ?? ""
+        self.expires = value["expires_at"]?.text
         self.shared = shared
     }
 }
@@ -45,8 +49,8 @@ package struct ReceivedShare: Equatable, Sendable {
     package let team: String?
     /// The time it was shared, as formatted by the edge.
     package let shared: String
-    /// Whether the user has hidden it from the list.
-    package let isHidden: Bool
+    /// `pending`, `accepted` or `declined`.
+    package let state: String
 
     init?(_ value: JSONValue) {
         guard let document = value["file"], let file = DriveFile(document),
@@ -57,7 +61,7 @@ package struct ReceivedShare: Equatable, Sendable {
         self.sharedBy = value["shared_by"]?.text ?? ""
         self.team = value["team"]?.text
         self.shared = value["shared_at"]?.text ?? ""
-        self.isHidden = value["hidden"] == .bool(true)
+        self.state = value["state"]?.text ?? ""
     }
 }
 
@@ -75,7 +79,7 @@ package struct SharedItem: Equatable, Sendable {
 
 extension DriveClient {
     /// Returns the other drives that the user can access, followed by the shared items that aren't
-    /// hidden.
+    /// declined.
     package func sharedItems() async throws(FileClientError) -> [SharedItem] {
         let subject = "list of drives"
         let response = try await self.send(.get, ["drives"], about: subject)
@@ -96,7 +100,7 @@ extension DriveClient {
                 shared: share.shared)
         }
         let items = shares.filter { share in
-            !share.isHidden && !drives.contains { $0.path == share.file.path }
+            share.state != "declined" && !drives.contains { $0.path == share.file.path }
         }
         return others
             + items.map {
@@ -113,12 +117,26 @@ extension DriveClient {
     }
 
     /// Grants a role to a user or team, replacing any that they had.
+    ///
+    /// - Parameter expires: When the grant expires: `.some(nil)` for never, or `nil` to keep that.
     package func share(
-        _ file: DriveFile, with user: String, as role: ShareRole
+        _ file: DriveFile, with user: String, as role: ShareRole, expires: Timestamp?? = nil
     ) async throws(FileClientError) {
+        var members: [JSONValue.Member] = [
+            .init("username", .text(user)), .init("role", .text(role.rawValue)),
+        ]
+        if let expires {
+            members.append(.init("expires_at", expires.map { .text(ISOTime.text($0)) } ?? .null))
+        }
         _ = try await self.send(
-            .post, ["files", file.id, "grants"],
-            ["username": .text(user), "role": .text(role.rawValue)], about: file.path)
+            .post, ["files", file.id, "grants"], .object(members), about: file.path)
+    }
+
+    /// Accepts or declines a share. Only accepted ones appear in the user's sync clients.
+    package func answerShare(of id: String, isAccepted: Bool) async throws(FileClientError) {
+        _ = try await self.send(
+            .patch, ["shares", "with-me", id], ["state": isAccepted ? "accepted" : "declined"],
+            about: id)
     }
 
     /// Revokes a user's role on a file or folder, and returns the grants that they still inherit.

@@ -20,7 +20,7 @@ package struct AuditDetails: Equatable, Sendable, ExpressibleByDictionaryLiteral
         case changed = 8
         /// A link's label.
         case label = 9
-        /// When a link expires, in milliseconds since 1970, or `none`.
+        /// When a link or grant expires, in milliseconds since 1970, or `none`.
         case expires = 10
         /// A link's password: `set` or `none`.
         case password = 11

@@ -30,11 +30,12 @@ package struct RecordAudit: Command {
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard try entry.anyBucket(self.drive) != nil else { return .noSuchBucket }
+        guard let bucket = try entry.anyBucket(self.drive) else { return .noSuchBucket }
         for (ordinal, event) in self.entries.enumerated() {
             let key = CatalogKeys.audit(
                 at: event.time, entry.version, ordinal: UInt16(clamping: ordinal), in: self.drive)
             try entry.slotRows.set(AuditRows.self, key, to: event.encoded)
+            try entry.notifications.audited(event, in: bucket)
         }
         return .auditRecorded
     }

@@ -13,6 +13,8 @@ package struct ChildrenQuery: Query {
     package let after: [UInt8]?
     /// At most `CatalogLimits.itemPage`.
     package let limit: Int
+    /// Whether to find out which children are shared. Only managers learn that.
+    package var withSharing = false
 
     package init(
         of folder: ItemPath, in drive: BucketName, for subject: some SubjectConvertible,
@@ -56,6 +58,12 @@ package struct ChildrenQuery: Query {
             page.roles = try drive.roles(of: self.subject, on: page.children)
                 .filter { $0.value > access.role }
         }
+        if self.withSharing, access.role == .manager {
+            page.shared = try drive.items(
+                among: page.children, withRows: CatalogKeys.grants(in: self.drive))
+            page.linked = try drive.items(
+                among: page.children, withRows: CatalogKeys.links(in: self.drive))
+        }
         let below = try locks.rows(below: found.items).flatMap(\.locks)
         if !below.isEmpty {
             let children = Set(page.children.map(\.number))
@@ -71,6 +79,10 @@ package struct FolderPage: Equatable, Sendable {
     package let folder: LocatedItem
     package fileprivate(set) var children: [Item] = []
     package fileprivate(set) var hasMore = false
+    /// The children that have grants of their own. See `ChildrenQuery.withSharing`.
+    package fileprivate(set) var shared: [ItemNumber] = []
+    /// The children that have links.
+    package fileprivate(set) var linked: [ItemNumber] = []
     /// The user's roles on those children where they exceed the role on the folder.
     fileprivate var roles: [ItemNumber: DriveRole] = [:]
 
@@ -102,6 +114,7 @@ extension ChildrenQuery: WireMessage {
         writer.write(self.folder)
         writer.writeOptional(self.after) { $0.writeBytes($1) }
         writer.write(UInt32(self.limit))
+        writer.write(self.withSharing)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -116,12 +129,12 @@ extension ChildrenQuery: WireMessage {
         self.init(
             of: folder, in: drive, for: subject, after: after,
             limit: try reader.readPageLimit(CatalogLimits.itemPage))
+        self.withSharing = try reader.readBool()
     }
 }
 
 extension FolderPage: WireMessage {
-    /// Bits of the flags byte. A page without `roles` and `locks` keeps the encoding that predates
-    /// them.
+    /// Bits of the flags byte.
     private static let hasMoreBit: UInt8 = 1
     private static let hasRolesBit: UInt8 = 2
     private static let hasLocksBit: UInt8 = 4
@@ -129,6 +142,9 @@ extension FolderPage: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.folder)
         writer.writeMessages(self.children)
+        for numbers in [self.shared, self.linked] {
+            writer.writeArray(numbers) { $0.write($1.rawValue) }
+        }
         writer.write(
             (self.hasMore ? Self.hasMoreBit : 0) | (self.roles.isEmpty ? 0 : Self.hasRolesBit)
                 | (self.locks.isEmpty ? 0 : Self.hasLocksBit))
@@ -143,6 +159,13 @@ extension FolderPage: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(folder: try LocatedItem(from: &reader))
         self.children = try reader.readMessages(field: "items", limit: CatalogLimits.itemPage)
+        func numbers() throws(FormatError) -> [ItemNumber] {
+            try reader.readArray(field: "shared items", limit: CatalogLimits.itemPage) {
+                (reader) throws(FormatError) in ItemNumber(rawValue: try reader.read())
+            }
+        }
+        self.shared = try numbers()
+        self.linked = try numbers()
         let at = reader.offset
         let bits = try reader.read(UInt8.self)
         guard bits <= Self.hasMoreBit | Self.hasRolesBit | Self.hasLocksBit else {

@@ -24,6 +24,8 @@ package struct Grant: Equatable, Sendable {
     package let granted: Timestamp
     /// The change number at the time `granted`.
     package let change: VersionID
+    /// When the grant is revoked, or `nil` if it never expires.
+    package internal(set) var expires: Timestamp?
 
     var moment: DriveMoment { DriveMoment(time: self.granted, change: self.change) }
 }
@@ -142,20 +144,23 @@ extension DriveMoment: WireMessage {
 }
 
 extension Grant: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    /// Version 2 appends `expires`, and is written only if there is one.
+    private static let formatVersion: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
+        writer.write(self.expires == nil ? 1 : Self.formatVersion)
         writer.write(self.role.rawValue)
         writer.write(self.grantedBy)
         writer.write(self.granted)
         writer.write(self.change.rawValue)
+        if let expires { writer.write(expires) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
+        let version = try reader.readVersion(upTo: Self.formatVersion)
         self.init(
             role: try DriveRole(from: &reader), grantedBy: try UserName(from: &reader),
-            granted: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()))
+            granted: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()),
+            expires: version >= 2 ? try reader.readTimestamp() : nil)
     }
 }

@@ -372,7 +372,7 @@ final class DriveTree {
         while let row = try grants.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            self.entry.delete(rows, row.key)
+            try self.entry.slotRows.set(GrantRows.self, row.key, to: nil)
             let grant: Grant = try CatalogView.decode(row.value, of: rows, row.key)
             let recipient = try CatalogKeys.grant(ofKey: row.key).1
             self.notify(recipient, of: nil, on: item, by: grant.grantedBy)

@@ -84,13 +84,21 @@ package struct DriveView {
         if let known = try self.grants?.grants(on: item, to: recipients) { return known }
         var grants: [Grant] = []
         for recipient in recipients {
-            let key = CatalogKeys.grant(on: item, to: recipient, in: self.name)
-            if let grant: Grant = try self.view.row(CatalogFamilies.rows, key) {
-                grants.append(grant)
-            }
+            if let grant = try self.grant(on: item, to: recipient) { grants.append(grant) }
         }
         self.grants?.remember(grants, on: item)
         return grants
+    }
+
+    /// Returns a grant, unless it has expired in log time. An idle group's time stands still, but
+    /// its leader proposes `ExpireRows` whenever a row is due, which advances it.
+    func grant(on item: ItemNumber, to recipient: UserName) throws(StoreError) -> Grant? {
+        let key = CatalogKeys.grant(on: item, to: recipient, in: self.name)
+        let grant = try self.view.row(CatalogFamilies.rows, key, as: Grant.self)
+        guard let expires = grant?.expires, let now = try self.view.applied()?.time else {
+            return grant
+        }
+        return expires > now ? grant : nil
     }
 
     /// Returns the strongest role granted to the subject directly on each item, capped by their
@@ -98,25 +106,38 @@ package struct DriveView {
     func roles(
         of subject: Subject, on items: [Item]
     ) throws(StoreError) -> [ItemNumber: DriveRole] {
-        let rows = CatalogFamilies.rows
-        let cursor = self.view.scan(rows, KeyRange(prefix: CatalogKeys.grants(in: self.name)))
         var roles: [ItemNumber: DriveRole] = [:]
-        var rest = items.map(\.number).sorted()[...]
-        while let next = rest.first {
-            cursor.seek(CatalogKeys.grants(on: next, in: self.name))
-            guard let row = try cursor.next() else { break }
-            let shared = try CatalogKeys.grant(ofKey: row.key).0
-            rest = rest.drop { $0 < shared }
-            guard rest.first == shared else { continue }
-            rest.removeFirst()
+        for shared in try self.items(among: items, withRows: CatalogKeys.grants(in: self.name)) {
             for recipient in [subject.user] + subject.teams.map(\.team) {
-                let key = CatalogKeys.grant(on: shared, to: recipient, in: self.name)
-                guard let grant = try self.view.row(rows, key, as: Grant.self) else { continue }
+                guard let grant = try self.grant(on: shared, to: recipient) else { continue }
                 let role = min(grant.role, subject.scope?.role ?? grant.role)
                 roles[shared] = max(roles[shared] ?? role, role)
             }
         }
         return roles
+    }
+
+    /// Returns the numbers of those `items` that have a row, in ascending order. It seeks from one
+    /// such item to the next, so the others cost no lookup.
+    ///
+    /// - Parameter prefix: The part of the rows' keys that precedes the item's number.
+    func items(among items: [Item], withRows prefix: [UInt8]) throws(StoreError) -> [ItemNumber] {
+        let cursor = self.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+        var found: [ItemNumber] = []
+        var rest = items.map(\.number).sorted()[...]
+        while let next = rest.first {
+            var writer = KeyWriter()
+            writer.write(next.rawValue)
+            cursor.seek(prefix + writer.key)
+            guard let row = try cursor.next() else { break }
+            let number = try CatalogView.parse(row.key) { (key) throws(FormatError) in
+                var reader = KeyReader(Array(key.dropFirst(prefix.count)))
+                return ItemNumber(rawValue: try reader.read())
+            }
+            rest = rest.drop { $0 < number }
+            if rest.first == number { found.append(rest.removeFirst()) }
+        }
+        return found
     }
 
     /// Returns how many leading `steps` still form a path that starts at `folder`. The steps come

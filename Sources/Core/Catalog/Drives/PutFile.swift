@@ -242,6 +242,7 @@ extension DriveTree {
             isImplicit: missingFolders == .implicit)
         let made = try self.create(
             name, in: folders, by: subject.user, .file(file), number: number)
+        try self.entry.notifications.stored(by: subject, in: folders, of: self)
         return try self.report(made.item, in: made.folders, for: subject, as: .created)
     }
 }

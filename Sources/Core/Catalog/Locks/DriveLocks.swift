@@ -77,8 +77,7 @@ struct DriveLocks {
         }
         for item in items {
             for principal in [subject.user] + subject.teams.map(\.team) {
-                let key = CatalogKeys.grant(on: item.number, to: principal, in: tree.name)
-                let grant = try tree.entry.view.row(CatalogFamilies.rows, key, as: Grant.self)
+                let grant = try tree.view.grant(on: item.number, to: principal)
                 if let grant, grant.role >= .editor {
                     return Lock.Basis(principal: principal, grantedOn: item.number)
                 }

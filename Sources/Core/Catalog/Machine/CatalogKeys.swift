@@ -85,6 +85,8 @@ package enum CatalogKeys {
         case fileByContent = 0x78
         case bucketUsage = 0x7b
         case bucketCharges = 0x7c
+        case notification = 0x80
+        case inbox = 0x81
 
         package var belongsToSlot: Bool { self.rawValue >= 0x40 }
     }

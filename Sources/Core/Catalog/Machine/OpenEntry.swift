@@ -76,6 +76,7 @@ package final class OpenEntry {
     var uploads: Uploads { Uploads(entry: self) }
     var secrets: Secrets { Secrets(entry: self) }
     var links: Links { Links(entry: self) }
+    var notifications: Notifications { Notifications(entry: self) }
     var slots: Slots { Slots(entry: self) }
     var slotRows: SlotRows { SlotRows(entry: self) }
     var system: SystemRows { SystemRows(entry: self) }

@@ -55,6 +55,7 @@ package enum QueryTable {
         // Sharing.
         GrantsQuery.self,
         SharesQuery.self,
+        InboxQuery.self,
         MountsQuery.self,
         DriveLinkQuery.self,
         DriveLinksQuery.self,

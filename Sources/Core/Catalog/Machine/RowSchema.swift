@@ -31,29 +31,37 @@ package enum RowSchema {
         return self.type(of: kind)
     }
 
+    /// The types of the rows that belong to the group itself.
+    private static let groupRows: [CatalogKeys.Kind: any WireMessage.Type] = [
+        .applied: AppliedPosition.self,
+        .cluster: Cluster.self,
+        .layout: Layout.self,
+        .groupTable: GroupTable.self,
+        .masterKeys: MasterKeys.self,
+        .repairLedger: RepairLedger.self,
+        .node: NodeRecord.self,
+        .enrollment: Enrollment.self,
+        .linkKey: LinkKey.self,
+        .backupStatus: BackupStatus.self,
+        .backupLease: BackupLease.self,
+        .session: Session.self,
+        .result: StoredResult.self,
+        .slot: SlotOwnership.self,
+        .slotImport: SlotImport.self,
+        .slotDrop: SlotDrop.self,
+        .restore: Restore.self,
+        .ownedSlots: SlotTally.self,
+    ]
+
     /// Returns `nil` for index entries, which have no value, and for values that aren't validated.
     private static func type(of kind: CatalogKeys.Kind) -> (any WireMessage.Type)? {
         switch kind {
         case .sessionCount, .incarnation, .maxNodeID, .nodesVersion: StoredCount.self
         case .manifestReferences, .nullVersion: StoredCount.self
-        case .applied: AppliedPosition.self
-        case .cluster: Cluster.self
-        case .layout: Layout.self
-        case .groupTable: GroupTable.self
-        case .masterKeys: MasterKeys.self
-        case .repairLedger: RepairLedger.self
-        case .node: NodeRecord.self
-        case .enrollment: Enrollment.self
-        case .linkKey: LinkKey.self
-        case .backupStatus: BackupStatus.self
-        case .backupLease: BackupLease.self
-        case .session: Session.self
-        case .result: StoredResult.self
-        case .slot: SlotOwnership.self
-        case .slotImport: SlotImport.self
-        case .slotDrop: SlotDrop.self
-        case .restore: Restore.self
-        case .ownedSlots: SlotTally.self
+        case .applied, .cluster, .layout, .groupTable, .masterKeys, .repairLedger, .node,
+            .enrollment, .linkKey, .backupStatus, .backupLease, .session, .result, .slot,
+            .slotImport, .slotDrop, .restore, .ownedSlots:
+            self.groupRows[kind]
         case .bucket: Bucket.self
         case .accessKey: AccessKey.self
         case .chunk: ChunkRow.self
@@ -74,6 +82,8 @@ package enum RowSchema {
         case .grant: Grant.self
         case .shareNotice: ShareNotice.self
         case .share: Share.self
+        case .notification: UserNotification.self
+        case .inbox: Inbox.self
         case .driveLink: DriveLink.self
         case .loginApproval: LoginApproval.self
         case .uploadReceipt: UploadReceipt.self

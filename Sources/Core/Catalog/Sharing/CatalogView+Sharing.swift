@@ -5,16 +5,24 @@ internal import Wire
 extension CatalogView {
     /// Returns up to `limit` undelivered notices from the slots that the group owns.
     package func shareNotices(limit: Int) throws(StoreError) -> [ShareNotice] {
-        let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: [CatalogKeys.Kind.shareNotice.rawValue]))
-        var notices: [ShareNotice] = []
-        while notices.count < limit, let row = try cursor.next() {
-            let notice: ShareNotice = try Self.decode(row.value, of: CatalogFamilies.rows, row.key)
-            if case .owned = try self.ownership(of: notice.item.drive.slot) {
-                notices.append(notice)
-            }
+        try self.ownedRows(.shareNotice, limit: limit) { $0.item.drive.slot }
+    }
+
+    /// Returns up to `limit` queued notifications from the slots that the group owns.
+    package func queuedNotifications(limit: Int) throws(StoreError) -> [UserNotification] {
+        try self.ownedRows(.notification, limit: limit) { $0.origin.slot }
+    }
+
+    private func ownedRows<Row: WireMessage>(
+        _ kind: CatalogKeys.Kind, limit: Int, slot: (Row) -> Slot
+    ) throws(StoreError) -> [Row] {
+        let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: [kind.rawValue]))
+        var rows: [Row] = []
+        while rows.count < limit, let pair = try cursor.next() {
+            let row: Row = try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)
+            if case .owned = try self.ownership(of: slot(row)) { rows.append(row) }
         }
-        return notices
+        return rows
     }
 
     func links(to item: DriveItem) throws(StoreError) -> [DriveLink] {

@@ -1,5 +1,47 @@
+internal import OrderedStorage
+internal import Primitives
+internal import Wire
+
 /// The roles that users and teams have on items in drives that they don't own.
 enum GrantRows: SlotRowKind {
     static let section: UInt8 = 24
     static let firstByte: CatalogKeys.Kind? = .grant
+    static let isIndexed = true
+
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try Grant(decoding: value).expires
+    }
+
+    /// Revokes a grant, with the same effects as `SetGrant`.
+    static func expire(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
+        let (number, recipient) = try CatalogKeys.grant(ofKey: key)
+        var grant: Grant = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
+        guard let tree = try entry.tree(of: try DriveView.name(ofRow: key)) else {
+            return try entry.slotRows.set(Self.self, key, to: nil)
+        }
+        guard let item = try tree.view.item(number) else {
+            // The item is being purged, which deletes the grant and informs the recipient.
+            grant.expires = nil
+            return try entry.slotRows.set(Self.self, key, to: grant.encoded)
+        }
+        let folders = try tree.view.folders(above: item) ?? []
+        try tree.setGrant(nil, of: recipient, on: item, in: folders, by: grant.grantedBy)
+    }
+}
+
+extension DriveTree {
+    /// Writes or deletes a grant, releases the locks that it no longer allows, and informs the
+    /// recipient.
+    func setGrant(
+        _ grant: Grant?, of recipient: UserName, on item: Item, in folders: [Item],
+        by user: UserName
+    ) throws(StoreError) {
+        let key = CatalogKeys.grant(on: item.number, to: recipient, in: self.name)
+        try self.entry.slotRows.set(GrantRows.self, key, to: grant?.encoded)
+        if grant?.role ?? .viewer < .editor {
+            let basis = Lock.Basis(principal: recipient, grantedOn: item.number)
+            try self.locks.release(below: folders + [item]) { $0.basis == basis }
+        }
+        self.notify(recipient, of: grant?.role, on: item, by: user)
+    }
 }

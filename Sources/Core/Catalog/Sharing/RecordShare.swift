@@ -2,7 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Applies a `ShareNotice` from a drive's group to the recipient's list of shares.
+/// Applies a `ShareNotice` from a drive's group to the recipient's list of shares. A new share is
+/// pending, and the recipient is notified.
 package struct RecordShare: Command {
     package static let rules = CommandRules(
         tag: 73, scope: .dataGroups, proposer: .edge, isIdempotent: true)
@@ -25,28 +26,38 @@ package struct RecordShare: Command {
         guard before.map({ $0.notice.change < notice.change }) ?? (notice.role != nil) else {
             return .shareRecorded
         }
+        let current = before?.revoked == nil ? before : nil
         let share = Share(
-            notice: notice, recorded: before?.recorded ?? entry.now,
-            revoked: notice.role == nil ? entry.now : nil, isHidden: before?.isHidden ?? false)
+            notice: notice, recorded: current?.recorded ?? entry.now,
+            revoked: notice.role == nil ? entry.now : nil, state: current?.state ?? .pending,
+            answers: current?.answers ?? [])
         try entry.slotRows.set(ShareRows.self, key, to: share.encoded)
         entry.invalidate(.drive(notice.recipient.drive))
+        if current == nil, notice.role != nil {
+            try entry.notifications.queue(
+                .shared, for: notice.recipient, about: notice.item, named: notice.name,
+                by: notice.sharedBy.text, from: notice.recipient.drive)
+        }
         return .shareRecorded
     }
 }
 
-/// Hides or unhides a shared item in the recipient's list. Their access is unaffected.
-package struct HideShare: Command {
+/// Accepts or declines a share. The user's access is unaffected.
+package struct AnswerShare: Command {
     package static let rules = CommandRules(
         tag: 74, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let item: DriveItem
     package let user: UserName
-    package let isHidden: Bool
+    package let isDeclined: Bool
+    /// The user's team that the item is shared with, or `nil` if it is shared with the user.
+    package let team: UserName?
 
-    package init(_ item: DriveItem, of user: UserName, isHidden: Bool) {
+    package init(_ item: DriveItem, by user: UserName, in team: UserName? = nil, isDeclined: Bool) {
         self.item = item
         self.user = user
-        self.isHidden = isHidden
+        self.team = team
+        self.isDeclined = isDeclined
     }
 
     package enum Outcome: UInt8, CommandOutcome {
@@ -54,15 +65,23 @@ package struct HideShare: Command {
         case noSuchShare = 59
     }
 
-    package var slot: Slot? { self.user.slot }
+    package var slot: Slot? { (self.team ?? self.user).slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let key = CatalogKeys.share(of: self.item, with: self.user)
-        guard var share = try entry.view.row(CatalogFamilies.rows, key, as: Share.self) else {
-            return .noSuchShare
+        let key = CatalogKeys.share(of: self.item, with: self.team ?? self.user)
+        guard var share = try entry.view.row(CatalogFamilies.rows, key, as: Share.self),
+            share.revoked == nil
+        else { return .noSuchShare }
+        if self.team == nil {
+            share.state = self.isDeclined ? .declined : .accepted
+        } else {
+            let others = share.answers.filter { $0.member != self.user }
+            share.answers =
+                Array(others.suffix(Share.maxAnswers - 1))
+                + [Share.Answer(member: self.user, isDeclined: self.isDeclined)]
         }
-        share.isHidden = self.isHidden
         try entry.slotRows.set(ShareRows.self, key, to: share.encoded)
+        entry.invalidate(.drive(self.user.drive))
         return .shareRecorded
     }
 }
@@ -75,16 +94,18 @@ extension RecordShare: WireMessage {
     }
 }
 
-extension HideShare: WireMessage {
+extension AnswerShare: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.item)
         writer.write(self.user)
-        writer.write(self.isHidden)
+        writer.write(self.isDeclined)
+        if let team { writer.write(team) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let item = try DriveItem(from: &reader)
-        self.init(
-            item, of: try UserName(from: &reader), isHidden: try reader.readBool())
+        self.item = try DriveItem(from: &reader)
+        self.user = try UserName(from: &reader)
+        self.isDeclined = try reader.readBool()
+        self.team = reader.remaining > 0 ? try UserName(from: &reader) : nil
     }
 }

@@ -14,6 +14,8 @@ package struct SetGrant: DriveCommand {
     package let recipient: UserName
     /// The new role, or `nil` to revoke it. Grants on ancestors are unaffected.
     package let role: DriveRole?
+    /// When the grant expires, or `nil` to keep that as it is.
+    package var expires: NewSetting<Timestamp>?
 
     package init(
         _ role: DriveRole?, to recipient: UserName, on path: ItemPath, in drive: BucketName,
@@ -44,35 +46,56 @@ package struct SetGrant: DriveCommand {
             return .driveRefused(.noSuchItem)
         }
         guard self.recipient.owner != tree.owner else { return .driveRefused(.isOwner) }
-        let rows = CatalogFamilies.rows
-        let key = CatalogKeys.grant(on: item.number, to: self.recipient, in: self.drive)
-        let before = try entry.view.row(rows, key, as: Grant.self)
-        if before?.role == self.role {
+        let before = try tree.view.grant(on: item.number, to: self.recipient)
+        let expires = try self.expiry(replacing: before, on: found.items, in: tree)
+        if before?.role == self.role, before?.expires == expires {
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
-        if let role {
-            if before == nil, try self.isFull(item.number, entry) {
-                return .driveRefused(.limitReached)
-            }
-            let seen = before?.role == .uploader ? nil : before
-            let grant = Grant(
-                role: role, grantedBy: self.subject.user, granted: seen?.granted ?? entry.now,
-                change: seen?.change ?? entry.version)
-            entry.put(rows, key, grant.encoded)
-        } else {
-            entry.delete(rows, key)
+        if self.role != nil, before == nil, try self.isFull(item.number, entry) {
+            return .driveRefused(.limitReached)
         }
-        if self.role ?? .viewer < .editor {
-            let basis = Lock.Basis(principal: self.recipient, grantedOn: item.number)
-            try tree.locks.release(below: found.items) { $0.basis == basis }
+        let seen = before?.role == .uploader ? nil : before
+        let grant = self.role.map {
+            Grant(
+                role: $0, grantedBy: self.subject.user, granted: seen?.granted ?? entry.now,
+                change: seen?.change ?? entry.version, expires: expires)
         }
-        tree.notify(self.recipient, of: self.role, on: item, by: self.subject.user)
+        try tree.setGrant(
+            grant, of: self.recipient, on: item, in: found.folders, by: self.subject.user)
+        let isExpiryChanged = grant != nil && expires != before?.expires
         return try tree.report(
             item, in: found.folders, for: self.subject, as: self.role == nil ? .unshared : .shared,
             [
                 .user: self.recipient.text, .role: self.role.map { "\($0)" },
-                .previousRole: before.map { "\($0.role)" },
+                .previousRole: before?.role == self.role ? nil : before.map { "\($0.role)" },
+                .expires: isExpiryChanged ? AuditDetails.text(expires?.milliseconds) : nil,
             ])
+    }
+
+    /// Returns when the new grant expires. Managers whose own role expires can't give themselves or
+    /// their teams access beyond that time.
+    private func expiry(
+        replacing before: Grant?, on items: [Item], in tree: DriveTree
+    ) throws(StoreError) -> Timestamp? {
+        guard self.role != nil else { return nil }
+        let wanted = (self.expires ?? NewSetting(before?.expires)).value
+        let principals = [self.subject.user] + self.subject.teams.map(\.team)
+        let owners =
+            [self.subject.user] + self.subject.teams.filter { $0.role == .manager }.map(\.team)
+        guard principals.contains(self.recipient), !owners.map(\.owner).contains(tree.owner) else {
+            return wanted
+        }
+        var limit = tree.entry.now
+        for item in items {
+            for principal in principals {
+                guard let own = try tree.view.grant(on: item.number, to: principal),
+                    own.role == .manager
+                else { continue }
+                guard let end = own.expires else { return wanted }
+                limit = max(limit, end)
+            }
+        }
+        return min(wanted ?? limit, limit)
     }
 
     private func isFull(_ item: ItemNumber, _ entry: OpenEntry) throws(StoreError) -> Bool {
@@ -91,6 +114,7 @@ extension SetGrant: WireMessage {
         writer.write(self.path)
         writer.write(self.recipient)
         writer.writeOptional(self.role) { $0.write($1.rawValue) }
+        if let expires { writer.writeOptional(expires.value) { $0.write($1) } }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -101,5 +125,8 @@ extension SetGrant: WireMessage {
         self.role = try reader.readOptional { (reader) throws(FormatError) in
             try DriveRole(from: &reader)
         }
+        guard reader.remaining > 0 else { return }
+        self.expires = NewSetting(
+            try reader.readOptional { (reader) throws(FormatError) in try reader.readTimestamp() })
     }
 }

@@ -47,6 +47,8 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         LockRows.self,
         FenceRows.self,
         FavoriteRows.self,
+        NotificationRows.self,
+        InboxRows.self,
     ]
 
     package let rawValue: UInt8

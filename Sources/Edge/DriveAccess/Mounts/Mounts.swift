@@ -64,7 +64,7 @@ package final class Mounts: Sendable {
             lifetime: Self.lifetime, maxEntries: Self.maxUsers, maxNegativeEntries: 0)
     }
 
-    /// Returns the mounts that the user hasn't hidden. Their items may have been deleted since.
+    /// Returns the mounts that the user has accepted. Their items may have been deleted since.
     ///
     /// - Parameter bypassCache: Whether to bypass the cache, which may be a second old.
     /// - Throws: `DriveError` if any part can't be read. A partial list would make clients delete
@@ -85,15 +85,15 @@ package final class Mounts: Sendable {
     private struct Found {
         let wanted: MountPlan.Wanted
         let origin: MountedItem.Origin
-        var isHidden = false
+        var isDeclined = false
     }
 
     private func read(_ subject: Subject, deadline: Instant) async throws(DriveError) -> MountList {
         let found = try await self.find(subject, deadline: deadline)
         let table = try await self.name(found.map(\.wanted), for: subject.user, deadline)
         let names = Dictionary(uniqueKeysWithValues: table.mounts.map { ($0.item, $0.name) })
-        // Hidden mounts keep their names.
-        let items = found.filter { !$0.isHidden }.compactMap { found in
+        // Declined mounts keep their names.
+        let items = found.filter { !$0.isDeclined }.compactMap { found in
             names[found.wanted.item].map {
                 MountedItem(found.wanted.item, named: $0, from: found.origin)
             }
@@ -113,7 +113,8 @@ package final class Mounts: Sendable {
         }
         var items = Set(found.map(\.wanted.item))
         let shares = try await self.drives.shares(with: subject, deadline: deadline)
-        for share in shares.sorted(by: { $0.recorded < $1.recorded }) {
+        for share in shares.sorted(by: { $0.recorded < $1.recorded })
+        where share.state != .pending {
             let notice = share.notice
             guard notice.item.drive != own, !teamDrives.contains(notice.item.drive),
                 items.insert(notice.item).inserted
@@ -124,7 +125,7 @@ package final class Mounts: Sendable {
                         notice.item, named: notice.name, from: notice.item.drive.text,
                         isFolder: notice.isFolder),
                     origin: notice.recipient == subject.user ? .share : .teamShare,
-                    isHidden: share.isHidden))
+                    isDeclined: share.state == .declined))
         }
         return found
     }
@@ -189,16 +190,15 @@ package final class Mounts: Sendable {
         self.known.forget(user)
     }
 
-    /// Hides a share from the user's drive. The grant remains, and the web app can show it again.
+    /// Declines a share, which removes it from the user's drive. The grant remains, and the user
+    /// can accept it again.
     ///
     /// - Throws: `.refused(.noSuchItem)` if the item isn't shared with the user.
-    package func hide(
-        _ item: DriveItem, of user: UserName, deadline: Instant
+    package func decline(
+        _ item: DriveItem, for subject: Subject, deadline: Instant
     ) async throws(DriveError) {
-        let hide = HideShare(item, of: user, isHidden: true)
-        guard try await self.drives.submit(hide, deadline: deadline) == .shareRecorded else {
-            throw .refused(.noSuchItem)
-        }
-        self.known.forget(user)
+        try await self.drives.answerShare(
+            of: item, for: subject, isDeclined: true, deadline: deadline)
+        self.known.forget(subject.user)
     }
 }

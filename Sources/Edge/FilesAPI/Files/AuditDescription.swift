@@ -41,6 +41,7 @@ struct AuditDescription {
         case .shared:
             "Shared \(name)" + self[.user, " with "] + self[.role, " as "]
                 + self[.previousRole, " instead of "]
+                + (self.details[.expires] == "none" ? " without expiry" : self[.expires, " until "])
         case .unshared: "Stopped sharing \(name)" + self[.user, " with "]
         case .linkCreated: "Created a link to \(name)" + self.linkSettings
         case .linkChanged: "Edited a link to \(name)" + self.linkSettings

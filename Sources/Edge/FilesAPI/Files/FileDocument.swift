@@ -104,6 +104,7 @@ enum FileDocument {
     static func make(
         _ item: Item, in drive: BucketName, folderPath: String, owner: OwnerID, role: DriveRole?,
         top: ItemNumber = .root, isPresent: Bool = true, locks: [Lock] = [],
+        isShared: Bool = false, hasLinks: Bool = false,
         fields: Set<String>? = nil
     ) -> JSONValue {
         let isRoot = item.number == .root
@@ -137,6 +138,8 @@ enum FileDocument {
             members.add("folders", .size(sums.folders))
         }
         if let lock = locks.last { members.add("locked_by", .text(lock.holder.text)) }
+        if isShared { members.add("shared", .bool(true)) }
+        if hasLinks { members.add("has_links", .bool(true)) }
         if let role { members.add("role", .text("\(role)")) }
         return .object(members.members)
     }

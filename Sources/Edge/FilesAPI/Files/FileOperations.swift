@@ -82,7 +82,7 @@ enum FileOperations {
             }
             after = key
         }
-        return try await drive.page(of: folder.path, after: after, limit: limit)
+        return try await drive.page(of: folder.path, after: after, limit: limit, withSharing: true)
     }
 
     private static func describe(
@@ -91,10 +91,13 @@ enum FileOperations {
         let path = FileDocument.path(ofFolder: page.folder, in: drive)
         let fields = FileDocument.fields(of: request)
         let locks = page.locks(at: request.drives.environment.wallClock)
+        let (shared, linked) = (Set(page.shared), Set(page.linked))
         let children = page.children.map {
             FileDocument.make(
                 $0, in: drive, folderPath: path, owner: page.folder.owner, role: page.role(on: $0),
-                isPresent: page.folder.isPresent, locks: locks($0), fields: fields)
+                isPresent: page.folder.isPresent, locks: locks($0),
+                isShared: shared.contains($0.number), hasLinks: linked.contains($0.number),
+                fields: fields)
         }
         let next = page.nextKey.map { Base64.encodeForURL($0) }
         return .object([

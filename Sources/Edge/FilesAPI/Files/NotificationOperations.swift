@@ -54,17 +54,19 @@ enum NotificationOperations {
         var lastSent = loop.now
         do throws(StreamError) {
             while try await socket.processIncoming() {
-                let changes: [ChangeView.Change]
+                let account = view.account
+                var changes: [JSONValue]
                 do throws(Refusal) {
                     changes = try await view.next(until: loop.now + Self.pollInterval, request)
+                        .map(self.describe)
                 } catch {
                     // The session is no longer valid, or metadata is unavailable. The client
                     // reconnects.
                     return
                 }
+                if view.account != account { changes.append(["id": "account"]) }
                 for change in changes {
-                    try await socket.send(
-                        String(decoding: self.describe(change).line, as: UTF8.self))
+                    try await socket.send(String(decoding: change.line, as: UTF8.self))
                 }
                 if !changes.isEmpty {
                     lastSent = loop.now
@@ -85,16 +87,28 @@ private final class ChangeView {
         let item: DriveItem
         /// The role on a shared item, or `nil` for the user's own and team drives.
         var role: DriveRole?
+        var state: ShareState?
     }
 
     struct Change: Equatable {
         let place: Place
         let change: UInt64
+        /// The item's name, or `nil` if it is in the trash.
+        let name: ItemName?
+    }
+
+    /// What a client shows of the user's notifications and shares.
+    struct Account: Equatable {
+        let inbox: Inbox
+        let places: [Place]
+        let names: [ItemName?]
     }
 
     private(set) var changes: [Change] = []
     private var watch: DriveWatch
     private var teams: [Membership]?
+    /// The user's notifications, or `nil` if the client didn't ask to follow the account.
+    private var inbox: Inbox?
     private static let stepTimeout: Duration = .seconds(10)
 
     init(_ request: FilesRequest) async throws(Refusal) {
@@ -102,9 +116,18 @@ private final class ChangeView {
         self.teams = request.signedIn?.user.teams
         // Start watching before the first poll, so that no change is missed in between.
         self.watch = try await Self.watch(places, request)
-        do throws(Refusal) { self.changes = try await Self.poll(at: places, request) } catch {
+        do throws(Refusal) {
+            self.changes = try await Self.poll(at: places, request)
+            self.inbox = try await Self.inbox(request)
+        } catch {
             self.end(request)
             throw error
+        }
+    }
+
+    var account: Account? {
+        self.inbox.map {
+            Account(inbox: $0, places: self.changes.map(\.place), names: self.changes.map(\.name))
         }
     }
 
@@ -137,6 +160,7 @@ private final class ChangeView {
         let own = try request.subject.user.drive
         if isOutdated || due.contains(own) {
             self.teams = request.signedIn?.user.teams
+            self.inbox = try await Self.inbox(request)
             let now = try await Self.places(request)
             if now != places {
                 places = now
@@ -175,6 +199,12 @@ private final class ChangeView {
         } catch { throw Refusal(of: error) }
     }
 
+    private static func inbox(_ request: FilesRequest) async throws(Refusal) -> Inbox? {
+        let subject = try request.subject
+        guard request.parameter("account") == "true", subject.scope == nil else { return nil }
+        return try await request.query(InboxQuery(of: subject.user))
+    }
+
     /// Returns the user's drives and the items shared with them.
     private static func places(_ request: FilesRequest) async throws(Refusal) -> [Place] {
         if let item = try request.subject.scope?.item { return [Place(item: item)] }
@@ -187,7 +217,7 @@ private final class ChangeView {
             if let index = places.firstIndex(where: { $0.item == notice.item }) {
                 places[index].role = [places[index].role, notice.role].compactMap { $0 }.max()
             } else {
-                places.append(Place(item: notice.item, role: notice.role))
+                places.append(Place(item: notice.item, role: notice.role, state: share.state))
             }
         }
         return places
@@ -204,7 +234,10 @@ private final class ChangeView {
                 let found = try await request.drives.find(
                     ItemPath(from: item.number), in: item.drive, for: subject,
                     deadline: request.exchange.loop.now + Self.stepTimeout)
-                changes.append(Change(place: place, change: found.item.change.rawValue))
+                changes.append(
+                    Change(
+                        place: place, change: found.item.change.rawValue,
+                        name: found.place.isPresent ? found.item.name : nil))
             } catch {
                 // The item was deleted, or access was revoked.
                 guard case .refused = error else { throw Refusal(of: error) }

@@ -3,6 +3,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
 import Primitives
 
 /// Lists, grants and revokes roles on files and folders.
@@ -38,6 +39,7 @@ enum GrantOperations {
             Member("role", .text("\(grant.grant.role)")),
             Member("granted_by", .text(grant.grant.grantedBy.text)),
             Member("granted_at", .text(ISOTime.text(grant.grant.granted))),
+            Member("expires_at", grant.grant.expires.map { .text(ISOTime.text($0)) } ?? .null),
             // A role on a folder applies to everything below it.
             Member("through", FileDocument.make(grant.place, in: drive)),
         ])
@@ -47,10 +49,16 @@ enum GrantOperations {
     static func set(_ request: FilesRequest) async throws(Refusal) {
         let file = try request.file
         let document = try await request.document()
-        try document.allow(only: ["username", "role"])
+        try document.allow(only: ["username", "role", "expires_at"])
         let recipient = try document.user("username")
         guard let role = try document.role("role") else {
             throw .invalid("role", "role is missing")
+        }
+        let expires = try document.time("expires_at").map {
+            Timestamp(milliseconds: $0 / 1_000_000)
+        }
+        if let expires, expires <= request.drives.environment.wallClock {
+            throw .invalid("expires_at", "The expiration date must be in the future")
         }
         let deadline = request.deadline
         let exists = try await mappingErrors { () throws(AccountError) in
@@ -58,7 +66,9 @@ enum GrantOperations {
         }
         guard exists else { throw Refusal(of: AccountError.noSuchUser(recipient)) }
         let place = try await request.drive(file.drive, requiring: .manager, on: file)
-            .setRole(role, of: recipient, on: file.path)
+            .setRole(
+                role, of: recipient, on: file.path,
+                expires: document.has("expires_at") ? NewSetting(expires) : nil)
         await FileOperations.respond(.created, place, in: file.drive, request)
     }
 

@@ -7,7 +7,7 @@ import Primitives
 
 /// Lists what is shared with a user and by a user.
 enum ShareOperations {
-    /// Returns the current shares with the user and their teams, including hidden ones.
+    /// Returns the current shares with the user and their teams, including declined ones.
     static func shares(_ request: FilesRequest) async throws(Refusal) -> [Share] {
         let subject = try request.subject
         return try await mappingErrors { () throws(DriveError) in
@@ -42,25 +42,26 @@ enum ShareOperations {
                         "team",
                         notice.recipient == subject.user ? .null : .text(notice.recipient.text)),
                     Member("shared_at", .text(ISOTime.text(share.recorded))),
-                    Member("hidden", .bool(share.isHidden)),
+                    Member("state", .text("\(share.state)")),
                 ]))
         }
         await request.respond(.ok, .object([Member("shares", .array(entries))]))
     }
 
-    /// Hides an item from the list, or shows it again.
-    static func hide(_ request: FilesRequest) async throws(Refusal) {
+    /// Accepts or declines a share.
+    static func answer(_ request: FilesRequest) async throws(Refusal) {
         let file = try request.file
         let subject = try request.subject
-        guard let isHidden = try await request.document().choice("hidden") else {
-            throw .invalid("hidden", "hidden must be true or false")
+        let state = try await request.document().text("state")
+        guard state == "accepted" || state == "declined" else {
+            throw .invalid("state", "state must be accepted or declined")
         }
-        let hide = HideShare(
-            DriveItem(file.path.start, in: file.drive), of: subject.user, isHidden: isHidden)
-        let outcome = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.submit(hide, deadline: request.deadline)
-        }
-        guard outcome == .shareRecorded else {
+        do throws(DriveError) {
+            try await request.drives.answerShare(
+                of: DriveItem(file.path.start, in: file.drive), for: subject,
+                isDeclined: state == "declined", deadline: request.deadline)
+        } catch {
+            guard error == .refused(.noSuchItem) else { throw Refusal(of: error) }
             throw Refusal(.notFound, code: "no-such-share", "This is not shared with you")
         }
         await request.respond(.noContent)

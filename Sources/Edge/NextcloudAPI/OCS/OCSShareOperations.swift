@@ -177,7 +177,8 @@ struct OCSShareOperations {
             guard let name, try await self.isKnown(name, kind) else {
                 throw DAVProblem(.notFound, "No user or team has this name")
             }
-            try await self.set(role ?? .editor, for: name, on: place, in: drive)
+            try await self.set(
+                role ?? .editor, for: name, on: place, in: drive, expires: try self.expiry(form))
             let shares = try await self.shares(of: place, in: drive)
             for case .grant(let grant, _) in shares where grant.recipient == name {
                 return self.describe(.grant(grant, drive))
@@ -223,6 +224,13 @@ struct OCSShareOperations {
         return UInt32(clamping: seconds)
     }
 
+    /// Returns when a grant expires, or `nil` if the form doesn't say.
+    private func expiry(_ form: RequestParameters) throws(DAVProblem) -> NewSetting<Timestamp>? {
+        guard form.has("expireDate") else { return nil }
+        let now = self.request.drives.environment.wallClock
+        return NewSetting(try self.lifetimeSeconds(form).map { now + .seconds(Int64($0)) })
+    }
+
     private func change(_ share: Share, _ form: RequestParameters) async throws(DAVProblem)
         -> JSONValue
     {
@@ -230,9 +238,10 @@ struct OCSShareOperations {
             return try await self.change(link, to: place, form)
         }
         guard case .grant(let grant, let drive) = share else { throw .notFound }
-        guard let role = try SharePermissions.role(in: form, on: grant.place.item, isLink: false)
-        else { return self.describe(share) }
-        try await self.set(role, for: grant.recipient, on: grant.place, in: drive)
+        let role = try SharePermissions.role(in: form, on: grant.place.item, isLink: false)
+        try await self.set(
+            role ?? grant.grant.role, for: grant.recipient, on: grant.place, in: drive,
+            expires: try self.expiry(form))
         let shares = try await self.shares(of: grant.place, in: drive)
         return shares.first { $0.id == share.id }.map { self.describe($0) } ?? []
     }
@@ -278,10 +287,11 @@ struct OCSShareOperations {
     }
 
     private func set(
-        _ role: DriveRole?, for name: UserName, on place: LocatedItem, in drive: BucketName
+        _ role: DriveRole?, for name: UserName, on place: LocatedItem, in drive: BucketName,
+        expires: NewSetting<Timestamp>? = nil
     ) async throws(DAVProblem) {
         try await self.request.drive(drive)
-            .setRole(role, of: name, on: ItemPath(from: place.item.number))
+            .setRole(role, of: name, on: ItemPath(from: place.item.number), expires: expires)
     }
 
     // MARK: Recipients
@@ -341,6 +351,10 @@ extension OCSShareOperations {
         }
     }
 
+    private static func day(_ time: Timestamp?) -> JSONValue {
+        time.map { .text("\(ISOTime.text($0).prefix(10)) 00:00:00") } ?? .null
+    }
+
     private func describe(_ share: Share, secrets: [TokenHash: String] = [:]) -> JSONValue {
         let place = self.item(of: share)
         var members: [JSONValue.Member] = [.init("id", .text("\(share.id)"))]
@@ -357,7 +371,7 @@ extension OCSShareOperations {
                 .init("stime", .integer(grant.grant.granted.milliseconds / 1_000)),
                 .init("uid_owner", .text(grant.grant.grantedBy.text)),
                 .init("displayname_owner", .text(grant.grant.grantedBy.text)),
-                .init("expiration", .null),
+                .init("expiration", Self.day(grant.grant.expires)),
             ]
         case .link(let link, _):
             drive = link.item.drive
@@ -372,9 +386,7 @@ extension OCSShareOperations {
                 .init("stime", .integer(link.created.milliseconds / 1_000)),
                 .init("uid_owner", .text(link.creator.text)),
                 .init("displayname_owner", .text(link.creator.text)),
-                .init(
-                    "expiration",
-                    link.expires.map { .text("\(ISOTime.text($0).prefix(10)) 00:00:00") } ?? .null),
+                .init("expiration", Self.day(link.expires)),
                 .init("label", .text(link.label)), .init("name", .text(link.label)),
                 .init("url", .text(url ?? "")), .init("token", .text(secret ?? "")),
             ]

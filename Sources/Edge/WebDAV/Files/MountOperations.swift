@@ -14,8 +14,8 @@ enum MountOperations {
                 .forbidden, "This belongs to a team. Ask a team manager to remove you")
         }
         try await mappingErrors { () throws(DriveError) in
-            try await request.mounts.hide(
-                mount.item, of: request.user, deadline: request.deadline)
+            try await request.mounts.decline(
+                mount.item, for: request.subject, deadline: request.deadline)
         }
         await request.respond(.noContent)
     }

@@ -54,7 +54,9 @@ enum DriveList {
                 items.append(Listed(item: DriveItem(.root, in: drive), name: drive.text))
             }
             for share in try await request.drives.shares(with: subject, deadline: request.deadline)
-            where !share.isHidden && !items.contains(where: { $0.item == share.notice.item }) {
+            where share.state == .accepted
+                && !items.contains(where: { $0.item == share.notice.item })
+            {
                 items.append(
                     Listed(item: share.notice.item, name: share.notice.name, share: share))
             }

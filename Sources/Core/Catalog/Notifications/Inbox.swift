@@ -1,0 +1,201 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// A user's notifications.
+package struct Inbox: Equatable, Sendable {
+    /// Beyond this, the oldest read entry is dropped, or else the oldest of the most common kind.
+    package static let maxEntries = 100
+
+    /// The entries, newest first.
+    package fileprivate(set) var entries: [Entry] = []
+
+    package struct Entry: Equatable, Sendable {
+        /// Changes with each new event, so that marking an entry as read can't hide a later one.
+        package let id: VersionID
+        package let notification: UserNotification
+        /// The number of events that the user hadn't read when the last one arrived.
+        package let count: UInt32
+        package fileprivate(set) var isRead = false
+    }
+
+    /// Adds the events that the inbox doesn't have yet. Returns whether there were any.
+    fileprivate mutating func add(_ notification: UserNotification, as id: VersionID) -> Bool {
+        var (new, count) = (notification, notification.count)
+        let topic = new.topic
+        if let index = self.entries.firstIndex(where: { $0.notification.topic == topic }) {
+            let old = self.entries[index]
+            guard old.notification.last < new.last else { return false }
+            if old.notification.first == new.first { count &-= old.notification.count }
+            if !old.isRead {
+                count &+= old.count
+                new.addActors(of: old.notification)
+            }
+            self.entries.remove(at: index)
+        }
+        if self.entries.count >= Self.maxEntries { self.evict() }
+        self.entries.insert(Entry(id: id, notification: new, count: count), at: 0)
+        return true
+    }
+
+    /// A flood of one kind must not push out the others, such as a password reset.
+    private mutating func evict() {
+        let kinds = self.entries.map(\.notification.kind)
+        let common = UserNotification.Kind.allCases.max { a, b in
+            kinds.count { $0 == a } < kinds.count { $0 == b }
+        }
+        let index = self.entries.lastIndex(where: \.isRead) ?? kinds.lastIndex { $0 == common }
+        if let index { self.entries.remove(at: index) }
+    }
+}
+
+enum InboxRows: SlotRowKind {
+    static let section: UInt8 = 44
+    static let firstByte: CatalogKeys.Kind? = .inbox
+
+    static func key(of user: UserName) -> [UInt8] {
+        CatalogKeys.key(.inbox) { $0.write(bucketPrefix: user.drive) }
+    }
+}
+
+extension Inbox {
+    fileprivate init(of user: UserName, in view: CatalogView) throws(StoreError) {
+        self = try view.row(CatalogFamilies.rows, InboxRows.key(of: user)) ?? Inbox()
+    }
+
+    fileprivate func write(of user: UserName, in entry: OpenEntry) {
+        entry.put(CatalogFamilies.rows, InboxRows.key(of: user), self.encoded)
+        entry.invalidate(.drive(user.drive))
+    }
+}
+
+/// Returns a user's notifications.
+package struct InboxQuery: Query {
+    package static let rules = QueryRules(tag: 110, answerTag: 110, mayAnswerFromMemory: true)
+
+    package let user: UserName
+    package init(of user: UserName) { self.user = user }
+
+    package var slot: Slot? { self.user.slot }
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Inbox> {
+        .found(try Inbox(of: self.user, in: view))
+    }
+}
+
+/// Adds a queued notification to a user's inbox. A repeated or late one has no effect.
+package struct RecordNotification: Command {
+    package static let rules = CommandRules(
+        tag: 111, scope: .dataGroups, proposer: .edge, isIdempotent: true)
+
+    package let notification: UserNotification
+    package let user: UserName
+
+    package init(_ notification: UserNotification, for user: UserName) {
+        self.notification = notification
+        self.user = user
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case inboxUpdated = 110
+        case noSuchUser = 51
+    }
+
+    package var slot: Slot? { self.user.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard try entry.view.users.user(self.user)?.isRemoved == false else { return .noSuchUser }
+        var inbox = try Inbox(of: self.user, in: entry.view)
+        if inbox.add(self.notification, as: entry.version) { inbox.write(of: self.user, in: entry) }
+        return .inboxUpdated
+    }
+}
+
+/// Marks entries of a user's inbox as read. Unknown IDs are ignored.
+package struct MarkNotificationsRead: Command {
+    package static let rules = CommandRules(
+        tag: 109, scope: .dataGroups, proposer: .edge, isIdempotent: true)
+
+    /// At most `Inbox.maxEntries`.
+    package let ids: [VersionID]
+    package let user: UserName
+
+    package init(_ ids: [VersionID], of user: UserName) {
+        self.ids = ids
+        self.user = user
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case inboxUpdated = 110
+    }
+
+    package var slot: Slot? { self.user.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let before = try Inbox(of: self.user, in: entry.view)
+        var inbox = before
+        for index in inbox.entries.indices where self.ids.contains(inbox.entries[index].id) {
+            inbox.entries[index].isRead = true
+        }
+        if inbox != before { inbox.write(of: self.user, in: entry) }
+        return .inboxUpdated
+    }
+}
+
+extension Inbox: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.writeArray(self.entries) {
+            $0.write($1.id.rawValue)
+            $0.write($1.notification)
+            $0.write($1.count)
+            $0.write($1.isRead)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        self.entries = try reader.readArray(field: "notifications", limit: Self.maxEntries) {
+            (reader) throws(FormatError) in
+            Entry(
+                id: VersionID(rawValue: try reader.read()),
+                notification: try UserNotification(from: &reader), count: try reader.read(),
+                isRead: try reader.readBool())
+        }
+    }
+}
+
+extension InboxQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.write(self.user) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(of: try UserName(from: &reader))
+    }
+}
+
+extension RecordNotification: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.notification)
+        writer.write(self.user)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try UserNotification(from: &reader), for: try UserName(from: &reader))
+    }
+}
+
+extension MarkNotificationsRead: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeArray(self.ids) { $0.write($1.rawValue) }
+        writer.write(self.user)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.ids = try reader.readArray(field: "notifications", limit: Inbox.maxEntries) {
+            (reader) throws(FormatError) in VersionID(rawValue: try reader.read())
+        }
+        self.user = try UserName(from: &reader)
+    }
+}

@@ -1,0 +1,62 @@
+internal import OrderedStorage
+internal import Primitives
+internal import Wire
+
+/// Queues notifications while a log entry is applied.
+struct Notifications {
+    let entry: OpenEntry
+
+    /// Queues a notification in the slot of `origin`, which must be the current command's.
+    ///
+    /// - Parameter actor: Who caused the event, or `nil` for an anonymous sender.
+    func queue(
+        _ kind: UserNotification.Kind, for recipient: UserName, about item: DriveItem,
+        named name: String, by actor: String?, from origin: BucketName
+    ) throws(StoreError) {
+        var new = UserNotification(
+            recipient: recipient, kind: kind, item: item, origin: origin, name: name,
+            actors: actor.map { [$0.prefix(bytes: UserNotification.maxActorBytes)] } ?? [],
+            time: self.entry.now, first: self.entry.version,
+            last: self.entry.version, count: 1)
+        let key = new.topic
+        if let queued = try self.entry.view.row(
+            CatalogFamilies.rows, key, as: UserNotification.self)
+        {
+            new.addActors(of: queued)
+            (new.first, new.count) = (queued.first, queued.count &+ 1)
+        }
+        self.entry.put(CatalogFamilies.rows, key, new.encoded)
+    }
+
+    /// Notifies the users whom an entry of a drive's audit log concerns, if any.
+    func audited(_ event: AuditEntry, in drive: Bucket) throws(StoreError) {
+        guard let owner = UserName(drive.owner.text) else { return }
+        // A reset is logged in all of the user's drives, but one notification is enough.
+        let isByOther = event.user != owner && drive.name == owner.drive
+        var recipient = owner
+        let kind: UserNotification.Kind
+        if event.action == .passwordReset, isByOther {
+            kind = .passwordReset
+        } else if event.action == .twoFactorChanged, isByOther {
+            kind = .twoFactorReset
+        } else if event.action == .memberAdded, let member = UserName(event.name) {
+            kind = member == event.user ? .teamJoined : .addedToTeam
+            if kind == .addedToTeam { recipient = member }
+        } else {
+            return
+        }
+        try self.queue(
+            kind, for: recipient, about: DriveItem(.root, in: drive.name), named: drive.name.text,
+            by: event.user.text, from: drive.name)
+    }
+
+    /// Notifies the creator of a file request that a new file is in the last of `folders`.
+    func stored(by subject: Subject, in folders: [Item], of tree: DriveTree) throws(StoreError) {
+        guard let scope = subject.scope, scope.role == .uploader, let item = scope.item,
+            let folder = folders.first(where: { $0.number == item.number })
+        else { return }
+        try self.queue(
+            .filesReceived, for: subject.user, about: item, named: tree.title(of: folder), by: nil,
+            from: tree.name)
+    }
+}

@@ -1,0 +1,140 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Tells a user about one or more events of the same kind on the same item.
+///
+/// The group where an event happens queues it (`Notifications`). Its leader copies it to each
+/// recipient's `Inbox`, and then removes it from the queue.
+package struct UserNotification: Equatable, Sendable {
+    /// Raw values are stored and never change. The files API exposes the case names.
+    package enum Kind: UInt8, CaseIterable, Sendable {
+        case shared = 1
+        /// Files arrived in the item through a file request.
+        case filesReceived = 2
+        /// Somebody gave the recipient a role in the team that owns the drive.
+        case addedToTeam = 3
+        /// Somebody gave themselves a role in the recipient's team.
+        case teamJoined = 4
+        case passwordReset = 5
+        case twoFactorReset = 6
+    }
+
+    /// A user, or a team whose members are all notified.
+    package let recipient: UserName
+    package let kind: Kind
+    package let item: DriveItem
+    /// The drive whose slot queues the notification, and which orders its change numbers.
+    let origin: BucketName
+    /// The item's name at the time of the last event.
+    package let name: String
+    /// The latest users who caused the events, or the names that senders gave, newest first.
+    package internal(set) var actors: [String]
+    package let time: Timestamp
+    /// The change number of the event that added this topic to the queue.
+    var first: VersionID
+    /// The change number of the last event.
+    let last: VersionID
+    /// The number of events from `first` to `last`.
+    var count: UInt32
+
+    private static let maxActors = 3
+    /// Keeps a full inbox within `CatalogLimits.rowValueBytes`.
+    static let maxActorBytes = 100
+
+    /// The key in the queue. Notifications with the same key are combined.
+    var topic: [UInt8] {
+        CatalogKeys.key(.notification) {
+            $0.write(bucketPrefix: self.origin)
+            $0.writeEscaped(self.recipient.text.utf8)
+            $0.write(self.kind.rawValue)
+            $0.writeEscaped(self.item.drive.text.utf8)
+            $0.write(self.item.number.rawValue)
+        }
+    }
+
+    mutating func addActors(of earlier: UserNotification) {
+        let others = earlier.actors.filter { actor in
+            !self.actors.contains { $0.utf8.elementsEqual(actor.utf8) }
+        }
+        self.actors = Array((self.actors + others).prefix(Self.maxActors))
+    }
+}
+
+/// The notifications that haven't reached all their recipients yet.
+enum NotificationRows: SlotRowKind {
+    static let section: UInt8 = 43
+    static let firstByte: CatalogKeys.Kind? = .notification
+}
+
+/// Removes a notification that all its recipients have from the queue.
+package struct ConfirmNotification: Command {
+    package static let rules = CommandRules(
+        tag: 110, scope: .dataGroups, proposer: .edge, isIdempotent: true)
+
+    package let notification: UserNotification
+    package init(_ notification: UserNotification) { self.notification = notification }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case noticeConfirmed = 57
+    }
+
+    package var slot: Slot? { self.notification.origin.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let key = self.notification.topic
+        // If more events have been added since, it is delivered again.
+        if try entry.view.value(CatalogFamilies.rows, key) == self.notification.encoded {
+            entry.delete(CatalogFamilies.rows, key)
+        }
+        return .noticeConfirmed
+    }
+}
+
+extension ConfirmNotification: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.write(self.notification) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try UserNotification(from: &reader))
+    }
+}
+
+extension UserNotification: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.write(self.kind.rawValue)
+        writer.write(self.recipient)
+        writer.write(self.item)
+        writer.write(self.origin)
+        writer.writeString(self.name)
+        writer.writeArray(self.actors) { $0.writeString($1) }
+        writer.write(self.time)
+        writer.write(self.first.rawValue)
+        writer.write(self.last.rawValue)
+        writer.write(self.count)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        let at = reader.offset
+        guard let kind = Kind(rawValue: try reader.read()) else {
+            throw .invalid(field: "notification kind", offset: at)
+        }
+        self.kind = kind
+        self.recipient = try UserName(from: &reader)
+        self.item = try DriveItem(from: &reader)
+        self.origin = try BucketName(from: &reader)
+        self.name = try reader.readString(
+            field: "name", limit: CatalogLimits.itemNameBytes.upperBound)
+        self.actors = try reader.readArray(field: "actors", limit: Self.maxActors) {
+            (reader) throws(FormatError) in
+            try reader.readString(field: "actor", limit: Self.maxActorBytes)
+        }
+        self.time = try reader.readTimestamp()
+        self.first = VersionID(rawValue: try reader.read())
+        self.last = VersionID(rawValue: try reader.read())
+        self.count = try reader.read()
+    }
+}

@@ -1,0 +1,77 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// Lists a user's notifications, and marks them as read.
+enum InboxOperations {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
+        let inbox = try await request.query(InboxQuery(of: try request.subject.user))
+        var states: [DriveItem: ShareState] = [:]
+        if inbox.entries.contains(where: { $0.notification.kind == .shared }) {
+            for share in try await ShareOperations.shares(request) {
+                states[share.notice.item] = share.state
+            }
+        }
+        // The notification of a share ends with the share.
+        let entries = inbox.entries.filter {
+            $0.notification.kind != .shared || states[$0.notification.item] != nil
+        }
+        let users = entries.map(\.notification).filter { $0.kind != .filesReceived }
+            .flatMap(\.actors).compactMap { UserName($0) }
+        let names = await request.accounts.displayNames(of: Set(users), deadline: request.deadline)
+        let documents = entries.map { entry in
+            let notification = entry.notification
+            return self.describe(
+                entry, state: notification.kind == .shared ? states[notification.item] : nil,
+                // Anybody can give a user's name as the sender's.
+                names: notification.kind == .filesReceived ? [:] : names)
+        }
+        let unread = documents.count { $0["read"] == .bool(false) }
+        await request.respond(
+            .ok,
+            .object([
+                Member("notifications", .array(documents)),
+                Member("unread", .integer(unread)),
+            ]))
+    }
+
+    /// - Parameter state: The state of the share, if the entry announces one. Once the user has
+    ///   answered it, on any device, the entry counts as read.
+    private static func describe(
+        _ entry: Inbox.Entry, state: ShareState?, names: [UserName: String]
+    ) -> JSONValue {
+        let notification = entry.notification
+        let actors = notification.actors.map { actor -> JSONValue in
+            let name = UserName(actor).flatMap { names[$0] } ?? ""
+            return .text(name.isEmpty ? actor : "\(name) (\(actor))")
+        }
+        let item = notification.item
+        return .object([
+            Member("id", .text(String(entry.id.rawValue))),
+            Member("kind", .text("\(notification.kind)")),
+            Member("file_id", .text(FileDocument.id(item.number, in: item.drive))),
+            Member("name", .text(notification.name)), Member("actors", .array(actors)),
+            Member("count", .size(UInt64(entry.count))),
+            Member("time", .text(ISOTime.text(notification.time))),
+            Member("share_state", state.map { .text("\($0)") } ?? .null),
+            Member("read", .bool(entry.isRead || state ?? .pending != .pending)),
+        ])
+    }
+
+    static func markRead(_ request: FilesRequest) async throws(Refusal) {
+        let values = try await request.document().list("ids", limit: Inbox.maxEntries)
+        let ids = (values ?? []).compactMap { $0.text.flatMap { UInt64($0) } }
+        guard ids.count == values?.count else {
+            throw .invalid("ids", "ids must be a list of notification IDs")
+        }
+        let mark = MarkNotificationsRead(
+            ids.map { VersionID(rawValue: $0) }, of: try request.subject.user)
+        _ = try await mappingErrors { () throws(DriveError) in
+            try await request.drives.submit(mark, deadline: request.deadline)
+        }
+        await request.respond(.noContent)
+    }
+}

@@ -1,0 +1,61 @@
+import Formats
+import SimulatedAPI
+import Testing
+
+@Suite struct InboxTests {
+    private static let inbox = "me/notifications"
+
+    @Test func `a share is announced live, stays unread until read, and ends with the share`()
+        throws
+    {
+        try APIClient.run { ada, ben in
+            try await ada.create("ada/plans/a")
+            let plans = try await ada.id("ada/plans")
+            let socket = try await OpenRequest(
+                ben.at(2), "GET notifications?account=true", headers: OpenRequest.upgrade)
+            expectEqual(try await socket.read(for: .milliseconds(300)).status, 101)
+            try await ada.grant("viewer", on: plans, to: "ben")
+            let frames = try await socket.read(for: .seconds(2)).bytes
+            expectTrue(String(decoding: frames, as: UTF8.self).contains(#""account""#))
+            let list = try await ben.get(Self.inbox).has([
+                "unread": 1,
+                "notifications": [["kind": "shared", "name": "plans", "share_state": "pending"]],
+            ])
+            let ids = JSONValue.array(list.rows("notifications", "id").map { .text($0) })
+            try await ben.expect(204, "POST \(Self.inbox)/read", ["ids": ids])
+            try await ada.grant("editor", on: plans, to: "ben")
+            try await ada.wait(.seconds(2))
+            try await ben.get(Self.inbox).has(["unread": 0, "notifications": [["read": true]]])
+            try await ada.expect(204, "DELETE files/\(plans)/grants/ben")
+            try await ben.eventually { try await ben.get(Self.inbox).list("notifications") == [] }
+        }
+    }
+
+    @Test func `each member of a team is notified of its share, and answers separately`() throws {
+        try APIClient.run(withSlotsFor: ["cleo"]) { ada, ben in
+            let cleo = try await ada.addUser("cleo")
+            try await ada.createTeam((ben, "editor"), (cleo, "viewer"))
+            try await ada.create("ada/plans/a")
+            let plans = try await ada.id("ada/plans")
+            try await ada.grant("viewer", on: plans, to: "crew")
+            try await ada.wait(.seconds(2))
+            try await ben.expect(204, "PATCH shares/with-me/\(plans)", ["state": "accepted"])
+            for (user, mounts, unread) in [(ben, 2, 1), (cleo, 1, 2)] {
+                let list = try await user.get(Self.inbox).has(["unread": .integer(unread)])
+                expectEqual(list.rows("notifications", "kind"), ["shared", "addedToTeam"])
+                expectEqual(try await user.get("mounts").list("mounts").count, mounts)
+            }
+        }
+    }
+
+    @Test func `members learn that an administrator has joined their team`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            try await ada.expect(204, "PUT teams/crew/members/ada", ["role": "viewer"])
+            try await ada.wait(.seconds(2))
+            let kinds = try await ben.get(Self.inbox).rows("notifications", "kind")
+            expectEqual(kinds.sorted(), ["addedToTeam", "teamJoined"])
+            try await ada.get(Self.inbox).has(["notifications": []])
+        }
+    }
+}
