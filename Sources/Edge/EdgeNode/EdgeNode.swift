@@ -81,6 +81,9 @@ package final class EdgeNode: Sendable {
             environment: environment, cluster: cluster, registry: registry)
         let signedURLs = SignedURLAPI(access: access, authenticator: authenticator, links: links)
         let dav = WebDAVAPI(drives: drives, users: users)
+        let web = WebUI(drives: drives) {
+            EdgeOrigins(cluster, settings).all(isSecure: $0, asSeenAt: $1)
+        }
         // A request goes to the first API that handles it, and otherwise to S3.
         let apis: [any EdgeAPI] = [
             signedURLs,
@@ -89,9 +92,7 @@ package final class EdgeNode: Sendable {
             },
             NextcloudAPI(dav, logger: logger),
             dav,
-            WebUI(drives: drives) {
-                EdgeOrigins(cluster, settings).all(isSecure: $0, asSeenAt: $1)
-            },
+            web,
             CloudFrontAPI(signedURLs),
         ]
         let router = EdgeRouter(
@@ -102,7 +103,7 @@ package final class EdgeNode: Sendable {
             s3: S3API(
                 access: access, authenticator: authenticator, users: users, reads: drives.reads,
                 region: settings.region),
-            crossOrigin: CrossOriginGate(buckets: access.buckets),
+            web: web, crossOrigin: CrossOriginGate(buckets: access.buckets),
             limits: self.limits, leases: LeaseTable(access, links: links, registry: registry),
             metrics: EdgeMetrics(registry), logger: self.logger,
             settings: settings)

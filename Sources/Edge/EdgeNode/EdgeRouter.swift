@@ -9,6 +9,8 @@ import S3API
 import SignedURLs
 import Synchronization
 import Telemetry
+import WebDAV
+import WebUI
 
 /// Passes each request to its API, then records it in the metrics and the log.
 final class EdgeRouter: HTTPResponder {
@@ -19,6 +21,8 @@ final class EdgeRouter: HTTPResponder {
     private let apis: [any EdgeAPI]
     /// Serves the requests that none of `apis` handles.
     private let s3: any EdgeAPI
+    /// Serves those among them that come from a browser's address bar, which S3 could only refuse.
+    private let web: any EdgeAPI
     private let crossOrigin: CrossOriginGate
     private let limits: ClientLimits
     private let leases: LeaseTable
@@ -33,7 +37,8 @@ final class EdgeRouter: HTTPResponder {
     init(
         environment: any Environment, cluster: ClusterClient, health: HealthEndpoints,
         hosts: EdgeHosts,
-        apis: [any EdgeAPI], s3: S3API, crossOrigin: CrossOriginGate, limits: ClientLimits,
+        apis: [any EdgeAPI], s3: S3API, web: WebUI, crossOrigin: CrossOriginGate,
+        limits: ClientLimits,
         leases: LeaseTable, metrics: EdgeMetrics, logger: Logger, settings: EdgeSettings
     ) {
         self.environment = environment
@@ -42,6 +47,7 @@ final class EdgeRouter: HTTPResponder {
         self.hosts = hosts
         self.apis = apis
         self.s3 = s3
+        self.web = web
         self.crossOrigin = crossOrigin
         self.limits = limits
         self.leases = leases
@@ -91,7 +97,7 @@ final class EdgeRouter: HTTPResponder {
     private func route(_ exchange: APIExchange, _ host: EdgeHosts.Meaning, isStarting: Bool) async {
         let (head, hostNamesBucket) = (exchange.head, !exchange.bucketPrefix.isEmpty)
         let match = self.apis.first { type(of: $0).handles(head, hostNamesBucket: hostNamesBucket) }
-        let api = match ?? self.s3
+        let api = match ?? (!hostNamesBucket && Self.isUnsignedPageLoad(head) ? self.web : self.s3)
         do throws(Refusal) {
             if isStarting { throw Refusal(.unavailable, cause: "node is starting") }
             if let wait = self.limits.admit(exchange) {
@@ -126,6 +132,11 @@ final class EdgeRouter: HTTPResponder {
             await api.refuse(error, exchange)
         }
         if let refusal = exchange.replacement { await api.refuse(refusal, exchange) }
+    }
+
+    private static func isUnsignedPageLoad(_ head: RequestHead) -> Bool {
+        head.method == .get && !head.headers.contains("authorization") && head.acceptsHTML
+            && !head.isOnlyForS3
     }
 
     private static func unknownHost(_ name: String) -> Refusal {

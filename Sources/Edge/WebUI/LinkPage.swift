@@ -104,13 +104,13 @@ struct LinkPage {
             """)
     }
 
-    func message(_ text: String, icon: String = "warning") -> [UInt8] {
+    func message(_ text: String, icon: String = "warning", action: String = "") -> [UInt8] {
         self.document(
             """
             <main class="message full-page">
             \(Self.icon(icon))
             <h1>\(Self.escape(self.title))</h1>
-            <p>\(Self.escape(text))\(text.hasByteSuffix(".") ? "" : ".")</p>
+            <p>\(Self.escape(text))\(text.hasByteSuffix(".") ? "" : ".")</p>\(action)
             </main>
             """)
     }

@@ -49,7 +49,9 @@ enum StaticAssets {
     static let all: [String: File] = {
         var files: [String: File] = [:]
         for (name, text) in WebApp.files {
-            let bytes = Array((name == "index.html" ? Self.versioningURLs(in: text) : text).utf8)
+            let bytes =
+                (name.fileExtension == "png" ? Base64.decode(text) : nil)
+                ?? Array((name == "index.html" ? Self.versioningURLs(in: text) : text).utf8)
             let hash = Hex.encode(SHA256.hash(bytes).prefix(8))
             guard let plain = Content(bytes, hash: hash) else {
                 brokenInvariant("a hexadecimal hash must be a valid ETag")
@@ -77,6 +79,8 @@ enum StaticAssets {
         case "css": "text/css; charset=utf-8"
         case "js": "text/javascript; charset=utf-8"
         case "svg": "image/svg+xml"
+        case "png": "image/png"
+        case "json": "application/manifest+json"
         default: "text/plain; charset=utf-8"
         }
     }

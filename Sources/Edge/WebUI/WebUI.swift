@@ -46,7 +46,7 @@ package struct WebUI: EdgeAPI {
         let cache = cacheNode.map { " \($0)" } ?? ""
         // An `http:` or `https:` source doesn't match WebSocket URLs.
         let sockets = others.map { " ws" + $0.dropFirst("http".count) }.joined()
-        return "default-src 'none'; script-src 'self'; style-src 'self'; "
+        return "default-src 'none'; script-src 'self'; style-src 'self'; manifest-src 'self'; "
             + "img-src \(edges)\(cache) blob:; media-src \(edges) blob:; frame-src \(edges) blob:; "
             + "connect-src \(edges)\(sockets)\(cache); "
             + "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
@@ -68,8 +68,10 @@ package struct WebUI: EdgeAPI {
                     toLink: exchange)
             } else if path.starts(with: Self.appPrefix) {
                 try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
-            } else {
+            } else if path.elementsEqual("/".utf8) || path.elementsEqual("/ui".utf8) {
                 await Self.redirect(to: "/ui/", exchange)
+            } else {
+                await Self.sendNotFound(exchange)
             }
         } catch {
             await self.refuse(error, exchange)
@@ -113,6 +115,16 @@ package struct WebUI: EdgeAPI {
         headers.addChecked("Content-Type", file.type)
         if let coding = content.coding { headers.addChecked("Content-Encoding", coding.rawValue) }
         await exchange.respond(.ok, headers, body: content.bytes)
+    }
+
+    private static func sendNotFound(_ exchange: APIExchange) async {
+        var headers = self.headers(exchange)
+        headers.addChecked("Content-Type", "text/html; charset=utf-8")
+        headers.addChecked("Cache-Control", "no-store")
+        let page = LinkPage(title: "Page not found").message(
+            "Check the address, or start from your files", icon: "link",
+            action: "<a class=\"button primary\" href=\"/ui/\">Open Holdfast</a>")
+        await exchange.respond(.notFound, headers, body: page)
     }
 
     private static func send(edges: [String], _ exchange: APIExchange) async {

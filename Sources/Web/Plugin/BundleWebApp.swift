@@ -16,7 +16,7 @@ struct BundleWebApp: BuildToolPlugin {
         let script = web.appending(path: "Plugin/bundle")
         let sources = try FileManager.default.subpathsOfDirectory(atPath: app.path).sorted()
             .map { app.appending(path: $0) }
-            .filter { ["js", "css", "html", "svg", "json"].contains($0.pathExtension) }
+            .filter { ["js", "css", "html", "svg", "png", "json"].contains($0.pathExtension) }
         let installed = Self.packageFiles.filter(FileManager.default.fileExists(atPath:))
         let output = context.pluginWorkDirectoryURL
         return [

@@ -4,6 +4,6 @@
 
 /// The web app as browsers receive it.
 package enum WebApp {
-    /// The text of each file by its name under `/ui/`, such as `main.js`.
+    /// The text of each file by its name under `/ui/`, such as `main.js`. PNG files are in Base64.
     package static let files = bundledFiles
 }

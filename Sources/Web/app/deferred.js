@@ -7,6 +7,8 @@ export {AccountView} from "./views/account.js";
 
 export {ActivityView} from "./views/activity.js";
 
+export {createTextFile, editFile} from "./files/editor.js";
+
 export {ClusterView} from "./views/cluster.js";
 
 export {showDetails} from "./files/details.js";
@@ -14,6 +16,8 @@ export {showDetails} from "./files/details.js";
 export {FavoritesView, RecentView, SearchView} from "./views/results.js";
 
 export {showRewind} from "./files/rewind.js";
+
+export {PhotosView} from "./views/photos.js";
 
 export {TeamsView} from "./views/teams.js";
 

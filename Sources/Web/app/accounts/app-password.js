@@ -5,6 +5,7 @@ import {edgeURL} from "../api/edges.js";
 import {copyField} from "../components/copy-field.js";
 import {showFormDialog, openDialog} from "../components/dialog.js";
 import {field, labelled, select} from "../components/form.js";
+import {qrCode} from "../components/qr-code.js";
 import {button, element} from "../core/dom.js";
 import {codeField} from "./two-factor.js";
 
@@ -28,12 +29,16 @@ export async function createAppPassword({username}, {needsCode}) {
             {body: {username, password, label, code: code?.trim(), scope: {role}}}),
     });
     if (!created) return false;
+    // The password can't be shown again, so it must not depend on the library.
+    const code = await qrCode(`nc://login/user:${username}&password:${created.token}&server:${edgeURL("")}`,
+        "QR code for the Nextcloud app").catch(() => null);
     const opened = openDialog({
         title: "Your app password",
         content: element("div", {class: "result"}, copyField("Server (WebDAV)", edgeURL("/dav/")),
             copyField("Username", username), copyField("App password", created.token),
             element("p", {class: "hint"}, "Copy the password now. It won’t be shown again. "
-                + "You can revoke it under “Devices and apps”.")),
+                + "You can revoke it under “Devices and apps”."),
+            code, code && element("p", {class: "hint"}, "To sign in to the Nextcloud app, scan this code in the app.")),
         buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
         isPersistent: true,
     });

@@ -120,10 +120,10 @@ export function problem(status, json, retryAfter = null) {
 }
 
 /** Fetches a path from `contentURL`, and returns the result of `read(response)`. */
-export function readContent(path, read, {headers, signal} = {}) {
+export function readContent(path, read, {signal, ...options} = {}) {
     return withFailover(async ({origin, abandoned}) => {
         const response = await fetch(origin + path,
-            {headers, credentials: "include", signal: AbortSignal.any([abandoned, signal].filter(Boolean))});
+            {...options, credentials: "include", signal: AbortSignal.any([abandoned, signal].filter(Boolean))});
         if (!response.ok) throw problem(response.status, null);
         return read(response);
     }, {isIdempotent: true});

@@ -39,6 +39,12 @@ export function day(text) {
     return `${dayOfYear(time)} ${time.getFullYear()}`;
 }
 
+/** "December 2026" */
+export function month(text) {
+    const time = new Date(text);
+    return `${months[time.getMonth()]} ${time.getFullYear()}`;
+}
+
 export function fullDate(text) {
     const time = new Date(text);
     return `${time.getDate()} ${months[time.getMonth()]} ${time.getFullYear()} at ${clock(time)}`;

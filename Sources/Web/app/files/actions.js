@@ -53,6 +53,10 @@ export class FileActions {
         });
     }
 
+    async createFile(parent, extension) {
+        await (await loadDeferred()).createTextFile(parent, extension, this.#feed);
+    }
+
     /** @returns whether the file now has the name */
     async rename(file, name) {
         if (name === file.name) return true;

@@ -18,7 +18,7 @@ function pathOf(file) {
     return contentURL(file.path) + queryString({[file.isOlder ? "version_id" : "version"]: file.version_id});
 }
 
-const source = {
+export const source = {
     contentURL: file => edgeURL(pathOf(file)),
     thumbnailURL: file => edgeURL(thumbnailPath(file, "large")),
     downloadAttributes,
@@ -36,7 +36,7 @@ export class DriveViewer extends Viewer {
     constructor({user, actions, ...options}) {
         const edit = async file => {
             const saved = await (await loadDeferred()).editFile(file, actions.feed);
-            if (saved?.id === file.id && this.isOpen) this.show({...file, ...saved});
+            if (saved.id === file.id && this.isOpen) this.show({...file, ...saved});
         };
         const remove = async file => { if (await actions.remove([file])) this.leave(file); };
         super({...options, source, actions: (file, {isEditable}) => !actions ? [] : [

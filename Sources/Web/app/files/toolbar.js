@@ -9,7 +9,8 @@ import {linkTo, navigate} from "../core/route.js";
 
 /**
  * Options: `find(text)`; `leaveSearch()`, called when the focus should move to the list; `openSortMenu(anchor)`;
- * `areTiles` and `showTiles(areTiles)`; `createFolder()`; `uploadFiles()`; `uploadFolder()`; `download()`;
+ * `areTiles` and `showTiles(areTiles)`; `createFolder()`; `createFile(extension)`;
+ * `uploadFiles()`; `uploadFolder()`; `download()`;
  * `rewind()`; `clearSelection()`.
  */
 export class Toolbar {
@@ -79,11 +80,13 @@ export class Toolbar {
     }
 
     #openAdd(place) {
-        const {uploadFiles, uploadFolder, createFolder} = this.#options;
+        const {uploadFiles, uploadFolder, createFolder, createFile} = this.#options;
         openMenu([
             {text: "Upload files", icon: "file", run: uploadFiles},
             {text: "Upload folder", icon: "folder", run: uploadFolder},
             {text: "New folder", icon: "folder-plus", run: createFolder},
+            {text: "New text file", icon: "text", run: () => createFile("txt")},
+            {text: "New Markdown file", icon: "document", run: () => createFile("md")},
         ], place, "Add");
     }
 

@@ -29,9 +29,11 @@ export function sendFile(file, path, {isNew, attempts, signal, onProgress}) {
 /**
  * Sends a file or chunk to an edge with PUT, and returns the response's JSON.
  *
- * @param options `usesSession`: false for signed URLs, which also work on edges that don't accept the cookie
+ * @param options `usesSession`: false for signed URLs, which also work on edges that don't accept the cookie;
+ * `onResponse(request)`, to read headers
  */
-export function sendBytes(bytes, edge, path, {headers = {}, usesSession = false, attempts, signal, onProgress}) {
+export function sendBytes(bytes, edge, path, options) {
+    const {headers = {}, usesSession = false, attempts, signal, onProgress, onResponse} = options;
     return new Promise((resolve, reject) => {
         const request = new XMLHttpRequest();
         request.open("PUT", edge.origin + path);
@@ -55,6 +57,7 @@ export function sendBytes(bytes, edge, path, {headers = {}, usesSession = false,
         request.onloadend = () => {
             clearTimeout(timer);
             for (const source of signals) source.removeEventListener("abort", abort);
+            onResponse?.(request);
             const {status} = request;
             const json = parse(request.responseText);
             if (signal.aborted) reject(signal.reason);

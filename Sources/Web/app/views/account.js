@@ -2,6 +2,7 @@
 
 import {AccessKeyCard} from "../accounts/access-keys.js";
 import {createAppPassword} from "../accounts/app-password.js";
+import {showConnectDialog} from "../accounts/connect-device.js";
 import {showPasswordDialog} from "../accounts/password.js";
 import {showProfileDialog} from "../accounts/profile.js";
 import {TwoFactorCard} from "../accounts/two-factor.js";
@@ -126,7 +127,8 @@ export class AccountView {
             .toSorted((one, two) => two.current - one.current || (one.last_used_at < two.last_used_at ? 1 : -1))
             .map(session => this.#createSession(session));
         this.#sessions.replaceChildren(
-            element("div", {class: "card-head"}, element("h2", {}, "Devices and apps"),
+            element("div", {class: "card-head"}, element("h2", {}, "Devices and apps"), element("span", {class: "spacer"}),
+                button("Connect a device", () => showConnectDialog(this.#user).catch(showError), {icon: "device"}),
                 button("Create app password", () => this.#addApp(), {icon: "key"})),
             element("ul", {class: "plain-list"}, rows));
     }

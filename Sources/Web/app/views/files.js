@@ -330,6 +330,7 @@ export class FilesView {
             areTiles: this.#list.areTiles,
             showTiles: areTiles => this.#list.showTiles(areTiles),
             createFolder: () => this.#createFolder(),
+            createFile: extension => this.#actions.createFile(this.#folder.file, extension),
             uploadFiles: () => this.#choose(),
             uploadFolder: () => this.#choose({isFolder: true}),
             download: () => this.#actions.download([this.#folder.file]),

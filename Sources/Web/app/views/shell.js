@@ -38,6 +38,7 @@ import {SharedWithMeView} from "./shared-with-me.js";
  */
 const views = [
     {name: "files", title: "Files", icon: "folder", View: FilesView},
+    {name: "photos", title: "Photos", icon: "image", View: "PhotosView"},
     {name: "recent", title: "Recent", icon: "versions", View: "RecentView"},
     {name: "favorites", title: "Favorites", icon: "star", View: "FavoritesView"},
     {name: "activity", title: "Activity", section: "recent", View: "ActivityView"},

@@ -1,0 +1,69 @@
+// Reads and conditionally writes the small files that the editor opens.
+
+import {maxTextBytes} from "../files/text-encoding.js";
+import {sendBytes} from "../uploads/transfer.js";
+import {contentURL, readContent} from "./client.js";
+import * as drive from "./drive.js";
+import {withFailover} from "./edges.js";
+import {queryString} from "./queries.js";
+
+/** Bounds the retries while others keep renaming or moving the file. */
+const maxAttempts = 3;
+
+/** Returns the current `{file, bytes, etag}`, without the last two if the file is too large. */
+export async function readCurrent({id}) {
+    const file = await drive.get(id);
+    if (Number(file.size) > maxTextBytes) return {file};
+    return readContent(contentURL(id), async response => ({
+        file, bytes: new Uint8Array(await response.arrayBuffer()),
+        // A proxy that compresses the response weakens its ETag.
+        etag: response.headers.get("ETag").replace(/^W\//, ""),
+    }), {cache: "no-store"});
+}
+
+/**
+ * Replaces the content that `base` had.
+ *
+ * @param base the result of `readCurrent`, or of an earlier save
+ * @returns `{saved}`, the next base; or `{conflict}`, the file as someone else has changed it
+ */
+export async function saveIfUnchanged(base, bytes) {
+    for (let attempts = 1; ; attempts += 1) {
+        try {
+            return {saved: await overwrite(base.file, bytes, base.etag)};
+        } catch (error) {
+            if (error.status !== 412 || attempts === maxAttempts) throw error;
+        }
+        const current = await readCurrent(base.file);
+        // An earlier attempt has succeeded, but its response was lost.
+        if (areEqual(current.bytes, bytes)) return {saved: current};
+        // A rename changes the ETag too.
+        if (!areEqual(current.bytes, base.bytes)) return {conflict: current};
+        base = current;
+    }
+}
+
+/** Writes a new version, and returns the next base. Without `etag` it replaces any version. */
+export function overwrite(file, bytes, etag = "*") {
+    return put(contentURL(file.id) + queryString({executable: file.executable || null}), bytes,
+        {"If-Match": etag, "Content-Type": file.mime_type});
+}
+
+/** Creates a file unless the name is taken, and returns its base. */
+export function create(folder, name, bytes) {
+    return put(`${contentURL(folder)}/${encodeURIComponent(name)}`, bytes, {"If-None-Match": "*"});
+}
+
+async function put(url, bytes, headers) {
+    let etag;
+    const options = {
+        headers, usesSession: true, attempts: 1, signal: new AbortController().signal, onProgress() {},
+        onResponse: request => { etag = request.getResponseHeader("ETag")?.replace(/^W\//, ""); },
+    };
+    const file = await withFailover(edge => sendBytes(bytes, edge, url, options), {isIdempotent: true});
+    return {file, bytes, etag};
+}
+
+function areEqual(one, two) {
+    return one?.length === two.length && one.every((byte, index) => byte === two[index]);
+}

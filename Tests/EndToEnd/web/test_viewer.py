@@ -1,0 +1,127 @@
+"""The viewer, the Photos view, the editor, and connecting a device."""
+
+import pytest
+from playwright.sync_api import expect
+
+from web.visitor import PHONE, png
+
+
+def swipe(visitor, *positions):
+    devtools = visitor.context.new_cdp_session(visitor.page)
+    for kind, x in zip(["touchStart"] + ["touchMove"] * len(positions), positions):
+        devtools.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": [{"x": x, "y": 300}]})
+    devtools.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
+
+
+def edit(ada, text):
+    ada.open("trip", "plan.txt")
+    ada.press("Edit")
+    ada.field("Text").fill(text)
+
+
+def save(ada):
+    ada.key("Control+s")
+    expect(ada.text("Saved", exact=True)).to_be_visible()
+
+
+def test_a_photo_in_the_timeline_can_be_swiped_shared_and_deleted_on_a_phone(user, sign_in):
+    for name, month in (("new.png", "07"), ("old.png", "05")):
+        user.send("PUT", f"content/{user.name}/{name}?modified_at=2020-{month}-15T12:00:00Z", png(60, 40), status=201)
+    ada = sign_in(user, device=PHONE)
+    ada.open("Photos")
+    expect(ada.page.locator(".timeline h2")).to_have_text(["July 2020", "May 2020"])
+    ada.expect_accessible()
+    ada.page.get_by_role("link", name="new.png").click()
+    expect(ada.page.get_by_role("img", name="new.png")).to_be_visible()
+    swipe(ada, 280, 200, 100)
+    expect(ada.page.get_by_role("img", name="old.png")).to_be_visible()
+    ada.press("Share")
+    expect(ada.heading("Share “old.png”")).to_be_visible()
+    ada.key("Escape")
+    ada.press("Delete")
+    expect(ada.page.get_by_role("img", name="new.png")).to_be_visible()
+    ada.press("Close")
+    expect(ada.page.locator(".timeline h2")).to_have_text(["July 2020"])
+
+
+@pytest.mark.long
+def test_the_timeline_loads_pages_while_scrolling_and_renders_few_tiles(user, sign_in):
+    for day in range(260):
+        user.send("PUT", f"content/{user.name}/{day}.bmp?modified_at={2020 - day // 100}-03-15T12:00:00Z", b"x", status=201)
+    ada = sign_in(user)
+    ada.open("Photos")
+    expect(ada.heading("March 2020")).to_be_visible()
+    for _ in range(3):
+        ada.page.locator(".timeline").evaluate("node => node.scrollTop = node.scrollHeight")
+        expect(ada.heading("March 2020")).to_be_hidden()
+    ada.page.wait_for_function("document.querySelector('.timeline').scrollHeight > 260 / 6 * 160")
+    assert ada.page.locator(".photo").count() < 100
+    ada.field("Go to").fill("2019-06-01")
+    expect(ada.page.locator(".timeline h2").first).to_have_text("March 2019")
+
+
+def test_saving_over_another_change_keeps_both_texts(ada, user):
+    ada.allow.append("412")
+    edit(ada, "mine\n")
+    user.send("PUT", f"content/{user.name}/trip/plan.txt", b"theirs\n")
+    ada.expect_accessible()
+    ada.key("Escape")
+    ada.page.get_by_role("dialog", name="Save your changes?").get_by_role("button", name="Save", exact=True).click()
+    ada.press("Keep both")
+    ada.field("Name").press("Enter")
+    expect(ada.field("Text")).to_have_count(0)
+    assert [user.send("GET", f"content/{user.name}/trip/{name}") for name in ("plan.txt", "plan (conflicted copy).txt")] \
+        == [b"theirs\n", b"mine\n"]
+
+
+@pytest.mark.long
+def test_saving_keeps_the_encoding_and_follows_a_rename_and_survives_a_deletion(ada, user):
+    ada.allow += ["412", "404"]
+    file = user.send("PUT", f"content/{user.name}/trip/plan.txt?executable=true", b"\x80\r\n")
+    edit(ada, "€\né\n")
+    user.send("PATCH", f"files/{file['id']}", {"name": "renamed.txt"})
+    save(ada)
+    assert user.send("GET", f"content/{file['id']}") == b"\x80\r\n\xe9\r\n"
+    assert user.send("GET", f"files/{file['id']}")["executable"]
+    user.send("DELETE", f"files/{file['id']}", status=None)
+    ada.field("Text").fill("last")
+    ada.key("Control+s")
+    ada.press("Save a copy")
+    ada.field("Name").press("Enter")
+    expect(ada.text("Saved", exact=True)).to_be_visible()
+    assert user.send("GET", f"content/{user.name}/renamed (conflicted copy).txt") == b"last"
+
+
+@pytest.mark.long
+def test_a_markdown_file_is_created_and_text_opens_whatever_its_name(ada, user):
+    ada.press("Upload")
+    ada.page.get_by_role("menuitem", name="New Markdown file").click()
+    ada.press("Create")
+    for text in ("draft", "# Hello"):
+        ada.field("Text").fill(text)
+        save(ada)
+    ada.press("Preview")
+    expect(ada.heading("Hello")).to_be_visible()
+    ada.expect_accessible()
+    ada.press("Close")
+    assert user.send("GET", f"content/{user.name}/Untitled.md") == b"# Hello"
+    for name, content, shown in (("a.xyz123", b"plain", "plain"), ("b.m3u", b"a song", "a song"),
+                                 ("c.bin", b"\0\1", "No preview available")):
+        user.send("PUT", f"content/{user.name}/{name}", content, status=201)
+        ada.open(name)
+        expect(ada.text(shown, exact=True)).to_be_visible()
+        ada.key("Escape")
+
+
+@pytest.mark.long
+def test_the_app_is_installable_and_explains_how_to_connect_a_phone(ada, user):
+    devtools = ada.context.new_cdp_session(ada.page)
+    errors = devtools.send("Page.getInstallabilityErrors")["installabilityErrors"]
+    assert {error["errorId"] for error in errors} <= {"in-incognito"}
+    ada.open("Account")
+    ada.press("Connect a device")
+    ada.page.get_by_role("combobox", name="Device").select_option("Android")
+    expect(ada.link("Nextcloud app")).to_be_visible()
+    expect(ada.field("Server address")).to_have_value(user.url)
+    expect(ada.page.get_by_role("img", name="QR code")).to_be_visible()
+    ada.expect_accessible()
