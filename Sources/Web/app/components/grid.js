@@ -111,8 +111,8 @@ export class Grid {
 
     #createRow(item) {
         const [name, ...others] = this.#options.columns;
-        const preview = this.#options.preview(item, isTile ? "medium" : "small");
         const isTile = this.element.classList.contains("tiles");
+        const preview = this.#options.preview(item, isTile ? "medium" : "small");
         const row = element("div", {role: "row", class: "row", id: rowID(item)},
             element("div", {role: "gridcell", class: `cell ${name.key}`},
                 isTile && element("div", {class: "tile-preview"}, preview),
