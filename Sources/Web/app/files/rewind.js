@@ -7,6 +7,7 @@ import {labelled} from "../components/form.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {folderName} from "../core/locations.js";
 import {ownDeletions} from "./actions.js";
 import {waitForJob} from "./jobs.js";
 
@@ -74,7 +75,12 @@ export async function showRewind(folder) {
 }
 
 function title(folder) {
-    return `“${folder.name || driveOf(folder)}”`;
+    return `“${folderName(folder)}”`;
+}
+
+/** "26 Dec, 14:02" */
+function shortDate(time) {
+    return format.exactDate(time).replace(/ \d+ at (.....).*/, ", $1");
 }
 
 /** A chart of changes per day, a list of bursts that it selects from, and a field for any other time. */
@@ -96,9 +102,9 @@ function timePicker(earliest, activity, lastRewind, choose) {
     const list = element("select", {onchange: () => select(list.value)},
         element("option", {value: ""}, activity.length > 0 ? "Choose…" : "No changes in the last 30 days"),
         lastRewind ? element("option", {value: lastRewind.undo_to},
-            `Your rewind on ${format.fullDate(lastRewind.created_at)}`) : null,
+            `${shortDate(lastRewind.created_at)}: your rewind`) : null,
         activity.toReversed().map(burst => element("option", {value: before(burst)},
-            `${format.count(burst.changes, "change")} on ${format.fullDate(burst.first_at)}`)));
+            `${shortDate(burst.first_at)}: ${format.count(burst.changes, "change")}`)));
 
     const byDay = Map.groupBy(activity, burst => format.day(burst.first_at));
     const total = bursts => bursts.reduce((sum, burst) => sum + burst.changes, 0);
