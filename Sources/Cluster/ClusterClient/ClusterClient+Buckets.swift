@@ -55,11 +55,17 @@ extension ClusterClient {
         return try await self.query(UserQuery(name), deadline: deadline).found
     }
 
+    package func accountPolicy(deadline: Instant) async throws(ClusterError) -> AccountPolicy {
+        guard let policy = try await self.query(AccountPolicyQuery(), deadline: deadline).found
+        else { throw .malformed("no account policy") }
+        return policy
+    }
+
     /// Returns all users without their password hashes, sorted by name.
-    package func users(deadline: Instant) async throws(ClusterError) -> [User] {
+    package func users(deadline: Instant) async throws(ClusterError) -> [ListedUser] {
         let users = try await self.gather(deadline: deadline) {
-            (group, last: User?) async throws(ClusterError) in
-            let query = UsersQuery(after: last?.name)
+            (group, last: ListedUser?) async throws(ClusterError) in
+            let query = UsersQuery(after: last?.user.name)
             let answer = try await self.query(
                 query, in: group, freshness: .linearizable, deadline: deadline)
             guard let page = answer.found else {
@@ -68,7 +74,7 @@ extension ClusterClient {
             return GroupPage(
                 rows: page.users, slots: page.slots, isLast: page.users.count < query.limit)
         }
-        return users.sorted { $0.name < $1.name }
+        return users.sorted { $0.user.name < $1.user.name }
     }
 
     /// Returns all teams, sorted by name.

@@ -61,6 +61,7 @@ extension ClusterClient {
         case wrongPassword
         case tooManyAttempts(waitSeconds: UInt32)
         case codeNeeded
+        case twoFactorRequired
     }
 
     /// Signs a user in at the leader of the user's group. Throws as `query` does.
@@ -83,6 +84,7 @@ extension ClusterClient {
             case .tooManyAttempts(let seconds):
                 .leader(.answer(.tooManyAttempts(waitSeconds: seconds)))
             case .codeNeeded: .leader(.answer(.codeNeeded))
+            case .twoFactorRequired: .leader(.answer(.twoFactorRequired))
             case .slotNotOwned: .slotNotOwned
             case .refused(let refusal): .leader(.refused(refusal))
             }

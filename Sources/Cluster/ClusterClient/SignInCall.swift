@@ -23,6 +23,8 @@ package struct SignInRequest: WireMessage, Equatable {
     /// See `CommandDeadline`.
     package internal(set) var deadline: Timestamp?
     package var purpose = SignInPurpose.session
+    /// Whether to refuse a user who hasn't set up two-factor authentication.
+    package var requiresTwoFactor = false
 
     package static let codeLimitBytes = 64
 
@@ -49,6 +51,7 @@ package struct SignInRequest: WireMessage, Equatable {
         writer.write(self.lifetimeSeconds)
         writer.writeString(self.address)
         self.purpose.encode(into: &writer)
+        writer.write(self.requiresTwoFactor)
         writer.writeOptional(self.scope) { $1.encode(into: &$0) }
         writer.writeOptional(self.code) { $0.writeString($1) }
         writer.write(deadline: self.deadline)
@@ -65,6 +68,7 @@ package struct SignInRequest: WireMessage, Equatable {
         self.address = try reader.readString(
             field: "address", limit: CatalogLimits.addressBytes)
         self.purpose = try SignInPurpose(from: &reader)
+        self.requiresTwoFactor = try reader.readBool()
         self.scope = try reader.readOptional { (reader) throws(FormatError) in
             try AccessScope(from: &reader)
         }
@@ -86,6 +90,8 @@ package enum SignInResponse: WireMessage, Equatable {
     case refused(GroupRefusal)
     /// The password is correct, but the two-factor code is missing, wrong or already used.
     case codeNeeded
+    /// The password is correct, but the user must set up two-factor authentication first.
+    case twoFactorRequired
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
@@ -99,6 +105,7 @@ package enum SignInResponse: WireMessage, Equatable {
             writer.write(UInt8(5))
             refusal.encode(into: &writer)
         case .codeNeeded: writer.write(UInt8(6))
+        case .twoFactorRequired: writer.write(UInt8(7))
         }
     }
 
@@ -110,6 +117,7 @@ package enum SignInResponse: WireMessage, Equatable {
         case 4: self = .slotNotOwned
         case 5: self = .refused(try GroupRefusal(from: &reader))
         case 6: self = .codeNeeded
+        case 7: self = .twoFactorRequired
         default: throw .invalid(field: "answer", offset: reader.offset - 1)
         }
     }

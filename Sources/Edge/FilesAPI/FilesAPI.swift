@@ -74,8 +74,13 @@ package struct FilesAPI: EdgeAPI {
             let signedURL = isSigned ? try await self.urls.authenticate(exchange) : nil
             let signedIn =
                 isSigned
-                ? nil : try await self.users.user(asking: exchange, deadline: exchange.deadline)
+                ? nil
+                : try await self.users.user(
+                    asking: exchange, allowsSetup: true, deadline: exchange.deadline)
             let (route, captures) = try Self.route(exchange.head, isSignedIn: signedIn != nil)
+            if signedIn?.needsTwoFactor == true, !route.isForSetup {
+                throw UserAuthenticator.twoFactorRequired
+            }
             if !isSigned, route.audience != .anyone {
                 guard signedIn != nil else { throw .notSignedIn }
                 if UserAuthenticator.isFromCookie(exchange.head) {

@@ -12,6 +12,9 @@ package struct FilesRoute: Sendable {
     let audience: Audience
     /// Whether the body may have `Content-Encoding: zstd`.
     let acceptsCompressedBody: Bool
+    /// Whether users may call it before they have set up two-factor authentication, if that is
+    /// required.
+    let isForSetup: Bool
     let operation: Operation
 
     /// Who may call a route. `FilesAPI` checks it before the operation runs.
@@ -29,13 +32,14 @@ package struct FilesRoute: Sendable {
 
     init(
         _ method: Method, _ pattern: String, for audience: Audience = .sessions,
-        compressed acceptsCompressedBody: Bool = false,
+        compressed acceptsCompressedBody: Bool = false, setup isForSetup: Bool = false,
         _ operation: @escaping Operation
     ) {
         self.method = method
         self.pattern = pattern.splitBytes(separator: "/")
         self.audience = audience
         self.acceptsCompressedBody = acceptsCompressedBody
+        self.isForSetup = isForSetup || audience == .anyone
         self.operation = operation
     }
 

@@ -113,9 +113,7 @@ struct JSONBody {
 
     func user(_ name: String) throws(Refusal) -> UserName {
         guard let user = UserName(try self.requiredText(name)) else {
-            throw .invalid(
-                name,
-                "Enter a \(name) such as ada: 3 to 40 characters (a-z, 0-9 and hyphens)")
+            throw .invalid(name, "Enter a \(name) such as ada: \(UserName.rule)")
         }
         return user
     }

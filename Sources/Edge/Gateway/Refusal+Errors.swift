@@ -64,6 +64,8 @@ extension Refusal {
             case .noSuchTeam: make(.notFound, "no-such-team")
             case .noSuchDrive: make(.notFound, "no-such-drive")
             case .nameTaken, .nameReserved: make(.conflict, "name-taken", field: "username")
+            case .emailTaken: make(.conflict, "email-taken", field: "email")
+            case .badEmail: make(.badRequest, "invalid", field: "email")
             case .driveNameTaken: make(.conflict, "name-taken", field: "name")
             case .lastAdministrator: make(.conflict, "last-administrator")
             case .tooManyMembers, .tooManyKeys: make(.conflict, "too-many")

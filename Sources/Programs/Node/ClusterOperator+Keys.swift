@@ -16,7 +16,7 @@ extension ClusterOperator {
     package func keys() async throws(OperatorError) -> Keys {
         try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
-            let users = try await self.cluster.users(deadline: self.deadline)
+            let users = try await self.cluster.users(deadline: self.deadline).map(\.user)
             let owners = Dictionary(users.map { ($0.name.owner, $0) }) { first, _ in first }
             return Keys(
                 accessKeys: try await self.cluster.accessKeys(deadline: self.deadline)

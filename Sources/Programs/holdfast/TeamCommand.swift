@@ -12,6 +12,7 @@ struct TeamCommand {
                    holdfast team add TEAM USER [--role viewer|uploader|editor|manager]
                    holdfast team remove TEAM USER
                    holdfast team create TEAM [--quota BYTES]
+                   holdfast team rename TEAM DISPLAY-NAME
                    holdfast team drive TEAM NAME [--quota BYTES]
                    holdfast team delete TEAM --heir NAME | --heir nobody --yes
 
@@ -42,7 +43,7 @@ struct TeamCommand {
             }
         })
 
-    static let verbs = ["list", "members", "add", "remove", "create", "drive", "delete"]
+    static let verbs = ["list", "members", "add", "remove", "create", "rename", "drive", "delete"]
 
     private enum Verb {
         case list
@@ -50,6 +51,7 @@ struct TeamCommand {
         case add(String, to: String, ShareRole)
         case remove(String, from: String)
         case create(String, quotaBytes: UInt64?)
+        case rename(String, to: String)
         case drive(String, of: String, quotaBytes: UInt64?)
         /// If `heir` is `nil`, the drives are deleted.
         case delete(String, heir: String?)
@@ -75,6 +77,7 @@ struct TeamCommand {
             case "list": ""
             case "add", "remove": "TEAM USER"
             case "drive": "TEAM NAME"
+            case "rename": "TEAM DISPLAY-NAME"
             default: "TEAM"
             }
         guard names.count == wanted.split(separator: " ").count else {
@@ -89,6 +92,7 @@ struct TeamCommand {
             self.verb = .add(other, to: team, try ShareCommand.role(options, default: .editor))
         case "remove": self.verb = .remove(other, from: team)
         case "create": self.verb = .create(team, quotaBytes: try UserCommand.quota(options))
+        case "rename": self.verb = .rename(team, to: other)
         case "drive":
             self.verb = .drive(other, of: team, quotaBytes: try UserCommand.quota(options))
         case "delete":
@@ -112,6 +116,9 @@ struct TeamCommand {
             return ShareCommand.say(
                 "created team \(team) and its drive; add members with holdfast team add \(team) "
                     + "USER")
+        case .rename(let team, let title):
+            try await drives.renameTeam(team, to: title)
+            return ShareCommand.say("changed the display name of \(team)")
         case .drive(let name, let team, let quota):
             try await drives.createDrive(name, ofTeam: team, quotaBytes: quota)
             return ShareCommand.say("created drive \(name) for team \(team)")
@@ -127,6 +134,7 @@ struct TeamCommand {
 
     private struct Line: Encodable {
         let team: String
+        let displayName: String
         let created: String
         let members: Int
     }
@@ -141,10 +149,13 @@ struct TeamCommand {
             self.isJSON
             ? teams.map {
                 JSONLine.text(
-                    Line(team: $0.name, created: $0.created, members: $0.members.count))
+                    Line(team: $0.name, displayName: $0.displayName, created: $0.created, members: $0.members.count))
             }.joined()
             : ListedRows.text(
-                teams.map { [$0.name, $0.members.map(\.user).joined(separator: ", ")] })
+                teams.map { team in
+                    let title = team.displayName == team.name ? "" : " (\(team.displayName))"
+                    return [team.name + title, team.members.map(\.user).joined(separator: ", ")]
+                })
         return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 

@@ -1,6 +1,7 @@
 import Catalog
 import DriveAccess
 import FileClient
+import Formats
 import IORuntime
 import Node
 import Primitives
@@ -12,25 +13,26 @@ struct UserCommand {
         name: "user", summary: UserCommand.summary,
         help: """
             Usage: holdfast user add NAME [--administrator] [--quota BYTES] [--adopt]
+                   holdfast user add|edit NAME [--display-name TEXT] [--email ADDRESS]
                    holdfast user list [--json]
                    holdfast user promote|demote|disable|enable|invite|reset NAME
-                   holdfast user allow-buckets|deny-buckets NAME   (creation of S3 buckets)
+                   holdfast user reset-two-factor|allow-buckets|deny-buckets NAME
                    holdfast user quota NAME --quota BYTES|none
                    holdfast user remove NAME --heir OTHER | --heir nobody --yes
+                   holdfast user policy [--directory on|off] [--require-two-factor on|off]
 
             Manage the users of a running cluster. Requires --dir DIR or HOLDFAST_DIR.
 
-              add      create a user and their drive; NAME is 3 to 40 of a-z, 0-9 and -
+              add      create a user and their drive; NAME is 3 to 40 of a-z, 0-9, . and -
               promote  make a user an administrator, who can manage other users
-              demote   remove the administrator role, except from the last administrator
               disable  suspend a user's sign-in, sessions, access keys and links
               reset    set a new password, and revoke all sessions and access keys
               invite   like reset, but print a link where the user sets their own password
               remove   delete a user permanently; their drive goes to OTHER, or is deleted
+              policy   show or change the rules for all users
 
-              --password-file FILE  read the password from the first line of FILE (default:
-                                    generate a password and print it)
-              --administrator       make the user an administrator
+              --password-file FILE  read the password from FILE (default: generate one)
+              --email ADDRESS       an address with which the user can sign in and be found
               --quota BYTES         storage quota for files, buckets and unfinished uploads
               --adopt               take over the existing access keys and buckets of NAME
 
@@ -38,7 +40,7 @@ struct UserCommand {
         verbs: UserCommand.verbs,
         parser: OptionParser(
             flags: ["administrator", "adopt", "json", "yes"],
-            values: ["dir", "password-file", "quota", "heir"],
+            values: ["dir", "password-file", "quota", "heir", "display-name", "email", "directory", "require-two-factor"],
             operands: 1...2, operandName: UserCommand.verbs.joined(separator: "|") + " NAME"),
         run: { options, environment async throws(CommandError) in
             try await UserCommand(options).run(in: environment)
@@ -50,7 +52,7 @@ struct UserCommand {
 
     static let verbs = [
         "add", "list", "promote", "demote", "disable", "enable", "invite", "reset", "quota",
-        "remove", "allow-buckets", "deny-buckets",
+        "remove", "allow-buckets", "deny-buckets", "edit", "reset-two-factor", "policy",
     ]
 
     private enum Verb {
@@ -59,6 +61,8 @@ struct UserCommand {
         case change(UserName, UserChanges)
         case invite(UserName)
         case reset(UserName)
+        case resetTwoFactor(UserName)
+        case policy(ChangeAccountPolicy)
         case quota(UserName, bytes: UInt64?)
         case remove(UserName, heir: UserName?)
     }
@@ -77,43 +81,83 @@ struct UserCommand {
             ("json", ["list"]), ("administrator", ["add"]), ("adopt", ["add"]),
             ("quota", ["add", "quota"]),
             ("password-file", ["add", "reset"]), ("heir", ["remove"]), ("yes", ["remove"]),
+            ("display-name", ["add", "edit"]), ("email", ["add", "edit"]),
+            ("directory", ["policy"]), ("require-two-factor", ["policy"]),
         ] where options.isGiven(option) && !verbs.contains(name) {
             throw .option(option, requires: verbs.joined(separator: " or "))
         }
+        self.verb = try Self.verb(name, options)
+    }
+
+    private static func verb(_ name: String, _ options: ParsedOptions) throws(CommandError) -> Verb {
+        if ["list", "policy"].contains(name), options.operands.count > 1 {
+            throw .usage("user \(name) takes no arguments")
+        }
         switch name {
-        case "list":
-            guard options.operands.count == 1 else { throw .usage("user list takes no arguments") }
-            self.verb = .list
+        case "list": return .list
+        case "policy":
+            return .policy(
+                ChangeAccountPolicy(
+                    hasDirectory: try Self.isOn("directory", options),
+                    requiresTwoFactor: try Self.isOn("require-two-factor", options)))
+        case "edit":
+            let changes = try Self.profile(options)
+            guard changes != UserChanges() else {
+                throw .usage("user edit requires --display-name or --email")
+            }
+            return .change(try Self.user(options), changes)
+        case "reset-two-factor": return .resetTwoFactor(try Self.user(options))
         case "add":
             var user = Accounts.NewUser(try Self.user(options))
             user.isAdministrator = options.flag("administrator")
             user.quotaBytes = try Self.quota(options)
             user.adoptsOwner = options.flag("adopt")
-            self.verb = .add(user)
+            user.changes = try Self.profile(options)
+            return .add(user)
         case "promote", "demote":
             var changes = UserChanges()
             changes.isAdministrator = name == "promote"
-            self.verb = .change(try Self.user(options), changes)
+            return .change(try Self.user(options), changes)
         case "disable", "enable":
             var changes = UserChanges()
             changes.isDisabled = name == "disable"
-            self.verb = .change(try Self.user(options), changes)
+            return .change(try Self.user(options), changes)
         case "allow-buckets", "deny-buckets":
             var changes = UserChanges()
             changes.mayCreateBuckets = name == "allow-buckets"
-            self.verb = .change(try Self.user(options), changes)
-        case "invite": self.verb = .invite(try Self.user(options))
-        case "reset": self.verb = .reset(try Self.user(options))
+            return .change(try Self.user(options), changes)
+        case "invite": return .invite(try Self.user(options))
+        case "reset": return .reset(try Self.user(options))
         case "quota":
             guard options.isGiven("quota") else { throw .usage("missing option '--quota'") }
-            self.verb = .quota(try Self.user(options), bytes: try Self.quota(options))
+            return .quota(try Self.user(options), bytes: try Self.quota(options))
         case "remove":
             let user = try Self.user(options)
             let heir = try Self.heir(options, of: "user remove")
             guard heir.map({ UserName($0) != nil }) ?? true else { throw Self.badName }
-            self.verb = .remove(user, heir: heir.flatMap { UserName($0) })
+            return .remove(user, heir: heir.flatMap { UserName($0) })
         default: throw .unknownCommand(name, of: "user", Self.verbs)
         }
+    }
+
+    private static func isOn(_ name: String, _ options: ParsedOptions) throws(CommandError) -> Bool? {
+        guard let text = options.value(name) else { return nil }
+        guard text == "on" || text == "off" else {
+            throw .usage("--\(name): invalid value '\(text)': expected on or off")
+        }
+        return text == "on"
+    }
+
+    private static func profile(_ options: ParsedOptions) throws(CommandError) -> UserChanges {
+        let limit = CatalogLimits.userLabelBytes
+        for name in ["display-name", "email"] where options.value(name)?.utf8.count ?? 0 > limit {
+            throw .usage("--\(name): the value has more than \(limit) bytes")
+        }
+        var changes = UserChanges()
+        changes.displayName = options.value("display-name")
+        changes.email = options.value("email")
+        changes.confirmsEmail = changes.email != nil
+        return changes
     }
 
     /// Returns the new owner of the drives, or `nil` if the operator has confirmed their deletion.
@@ -139,8 +183,7 @@ struct UserCommand {
         return bytes
     }
 
-    private static let badName = CommandError.usage(
-        "invalid username: expected 3 to 40 characters from a-z, 0-9 and -")
+    private static let badName = CommandError.usage("invalid username: expected \(UserName.rule)")
 
     private static func user(_ options: ParsedOptions) throws(CommandError) -> UserName {
         guard options.operands.count == 2 else {
@@ -182,6 +225,15 @@ struct UserCommand {
                 try await accounts.setPassword(
                     chosen, of: name, by: .clusterOperator, deadline: deadline)
                 self.write(chosen)
+            case .resetTwoFactor(let name):
+                try await accounts.removeTwoFactor(
+                    of: name, by: .clusterOperator, deadline: deadline)
+            case .policy(let change):
+                if change.hasDirectory != nil || change.requiresTwoFactor != nil {
+                    try await accounts.changePolicy(
+                        change, by: .clusterOperator, deadline: deadline)
+                }
+                self.write(try await accounts.policy(deadline: deadline))
             case .invite(let name):
                 let secret = try await accounts.invite(
                     name, by: .clusterOperator, deadline: deadline)
@@ -238,8 +290,19 @@ struct UserCommand {
         let administrator: Bool
         let disabled: Bool
         let mayCreateBuckets: Bool
+        let emailConfirmed: Bool
+        let twoFactor: Bool
+        let usedBytes: UInt64
+        let quotaBytes: UInt64?
+        let lastSignIn: String?
 
-        init(_ user: User) {
+        init(_ listed: ListedUser) {
+            let user = listed.user
+            self.emailConfirmed = user.isEmailConfirmed
+            self.twoFactor = listed.hasTwoFactor
+            self.usedBytes = listed.usedBytes
+            self.quotaBytes = listed.quotaBytes
+            self.lastSignIn = user.lastSignIn.map { ISOTime.text($0) }
             self.name = user.name.text
             self.displayName = user.displayName
             self.email = user.email
@@ -249,22 +312,36 @@ struct UserCommand {
         }
     }
 
-    private func write(_ users: [User]) {
-        for user in users {
-            let line =
-                self.isJSON ? JSONLine.text(Line(user)) : Self.line(of: user) + "\n"
-            Terminal.write(line, to: .output)
-        }
+    private func write(_ users: [ListedUser]) {
+        let header = ["NAME", "USED", "LAST SIGN-IN", "FLAGS", "DISPLAY NAME", "EMAIL"]
+        let text =
+            self.isJSON
+            ? users.map { JSONLine.text(Line($0)) }.joined()
+            : ListedRows.text([header] + users.map(Self.row))
+        Terminal.write(text, to: .output)
     }
 
-    private static func line(of user: User) -> String {
-        // Users control these fields, so they must be escaped.
-        let labels = [user.displayName, user.email].map(TransferText.printable)
-        let words =
-            [
-                user.name.text, user.isAdministrator ? "administrator" : "",
-                user.isDisabled ? "disabled" : "", user.mayCreateBuckets ? "buckets" : "",
-            ] + labels
-        return words.filter { !$0.isEmpty }.joined(separator: "  ")
+    private static func row(of listed: ListedUser) -> [String] {
+        let user = listed.user
+        let flags = [
+            user.isAdministrator ? "administrator" : nil, user.isDisabled ? "disabled" : nil,
+            user.mayCreateBuckets ? "buckets" : nil, listed.hasTwoFactor ? "two-factor" : nil,
+        ].compactMap { $0 }
+        let quota = listed.quotaBytes.map { " of \(TransferText.size($0))" } ?? ""
+        let isUnconfirmed = !user.email.isEmpty && !user.isEmailConfirmed
+        return [
+            user.name.text, TransferText.size(listed.usedBytes) + quota,
+            user.lastSignIn.map { String(ISOTime.text($0).prefix(10)) } ?? "-",
+            flags.isEmpty ? "-" : flags.joined(separator: ","), user.displayName,
+            user.email + (isUnconfirmed ? " (unconfirmed)" : ""),
+        ]
+    }
+
+    private func write(_ policy: AccountPolicy) {
+        let rules = [
+            ["directory", policy.hasDirectory ? "on" : "off"],
+            ["require-two-factor", policy.requiresTwoFactor ? "on" : "off"],
+        ]
+        Terminal.write(ListedRows.text(rules), to: .output)
     }
 }

@@ -103,10 +103,11 @@ struct SimulatedIdentities {
         }
     }
 
-    /// Restricts a bootstrap to the slots of the buckets and the access key, and gives spare voters
+    /// Restricts a bootstrap to the slots that the run uses, and gives spare voters
     /// the meta role, as the settings require.
     private func adapted(_ whole: Bootstrap) -> Bootstrap {
-        let used = Set(self.buckets.map(\.slot) + [whole.firstAccessKey.id.slot]).sorted()
+        let fixed = [whole.firstAccessKey.id.slot, AccountPolicy.slot]
+        let used = Set(self.buckets.map(\.slot) + fixed).sorted()
         let slots = used.compactMap { slot in
             whole.groupTable.group(owning: slot).map { group in
                 SlotAssignment(slots: SlotRange(first: slot, last: slot), group: group)

@@ -121,6 +121,10 @@ enum DriveSamples {
             AnyCommand(SetTwoFactor(self.twoFactor, of: ada)),
             AnyCommand(SetTwoFactor(nil, of: ada)),
             AnyCommand(CreateTeam(team, wrappedKey: [1, 2], quotaBytes: 5)),
+            AnyCommand(RenameTeam(team, to: "Design & Co")),
+            AnyCommand(ClaimEmail(EmailTests.address, for: ada, replacing: nil)),
+            AnyCommand(EmailTests.change(EmailTests.address.text, confirms: true)),
+            AnyCommand(ChangeAccountPolicy(hasDirectory: false, requiresTwoFactor: nil)),
             AnyCommand(SetTeamMember(ada, as: .manager, in: team)),
             AnyCommand(SetMembership(of: ada, in: team, as: .manager)),
             AnyCommand(SetMembership(of: ada, in: team, as: nil)),
@@ -319,6 +323,7 @@ enum DriveSamples {
         AnyQuery(UsersQuery()), AnyQuery(UserSessionQuery(UsersTests.token(1), in: ada.slot)),
         AnyQuery(UserSessionsQuery(of: ada)),
         AnyQuery(LoginApprovalQuery(LoginApprovalTests.login)),
+        AnyQuery(EmailClaimQuery(EmailTests.address)), AnyQuery(AccountPolicyQuery()),
         AnyQuery(
             UploadReceiptQuery(of: path("a").names[0], in: DriveItem(.root, in: drive), for: ada)),
         AnyQuery(DriveQuery(drive, for: ada)),
@@ -414,6 +419,7 @@ enum DriveSamples {
                 AnyQuery(AllDriveLinksQuery(in: world.drive, for: ada)),
                 AnyQuery(NestedLinksQuery(below: DriveItem(.root, in: world.drive), for: ada)),
                 AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamsQuery()),
+                AnyQuery(AccountPolicyQuery()),
                 AnyQuery(JobsQuery(of: ada)), AnyQuery(MountsQuery(of: ada)),
                 AnyQuery(FilesQuery(in: .root, of: world.drive, for: ada)),
                 AnyQuery(

@@ -220,6 +220,10 @@ struct SlotMoveGroups {
         try world.send(FenceWriter(7, at: file, in: world.drive, by: Self.user))
         try world.send(ChargeBucket(photos, sizeBytes: 1, to: Self.user))
         try world.send(CreateTeam(Self.team, wrappedKey: [1], quotaBytes: nil))
+        let address = (0...).lazy.compactMap { EmailAddress("\($0)@example.org") }
+            .first { (Self.slots.first...Self.slots.last).contains($0.slot) }
+        try world.send(ClaimEmail(unwrap(address), for: Self.user, replacing: nil))
+        try world.send(ChangeAccountPolicy(hasDirectory: false, requiresTwoFactor: nil))
         try world.send(SetTwoFactor(DriveSamples.twoFactor, of: Self.user))
         try world.change(world.put(path("\(folder)/large"), block: 1))
         let plan = FileUpload.Plan(sizeBytes: 5, chunkBytes: 4)

@@ -44,7 +44,10 @@ import Testing
             try group.send(AnyCommand(taken))?.outcome(of: CreateUser.self) == .nameTaken)
     }
 
-    @Test(arguments: ["ab", "Ada", "a_b", "-ab", "a.b", "ada ", String(repeating: "a", count: 41)])
+    @Test(arguments: [
+        "ab", "Ada", "a_b", "-ab", "a..b", "ada.", "10.0.0.1", "remote.php", "ada ",
+        String(repeating: "a", count: 41),
+    ])
     func `a user name must be valid in paths and host names`(text: String) {
         #expect(UserName(text) == nil)
     }

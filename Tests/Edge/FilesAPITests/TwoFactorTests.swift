@@ -30,7 +30,7 @@ import Testing
 
     @Test func `a proposed secret takes effect only with a valid code`() throws {
         try APIClient.run { _, ben in
-            expectEqual(try await ben.get("me/two-factor").json, ["enabled": false])
+            expectEqual(try await ben.get("me/two-factor").json, ["enabled": false, "required": false])
             let proposal = try await ben.expect(201, "POST me/two-factor")
             let (secret, url) = (proposal.string("secret"), proposal.string("url"))
             expectTrue(url.hasPrefix("otpauth://totp/") && url.contains("secret=\(secret)"), url)
@@ -42,7 +42,7 @@ import Testing
 
             let (_, recovery) = try await Self.enable(ben)
             expectEqual(Set(recovery.compactMap(\.text)).count, 10)
-            expectEqual(try await ben.at(2).get("me/two-factor").json, ["enabled": true])
+            try await ben.at(2).get("me/two-factor").has(["enabled": true])
         }
     }
 
@@ -80,6 +80,48 @@ import Testing
             try await ben.expect(204, "PUT me/password", change.with(["code": "\(code)"]))
             let session = try await ben.signIn(new.with(["code": Self.code(secret, 1, ben)]))
             try await session.get("me/two-factor").has(["enabled": true])
+        }
+    }
+
+    @Test func `if it is required, a password only allows setting it up`() throws {
+        try APIClient.run { ada, ben in
+            let device = try await ben.signIn(["scope": ["role": "manager"]])
+            let dav = DAVClient(ben, root: "/dav/ben/")
+            try await dav.create("before")
+            try await ada.expect(204, "PATCH policy", ["require_two_factor": true])
+            try await ada.wait(.seconds(7))
+
+            for user in [ada, ben.at(1), try await ben.signIn()] {
+                try await user.get("me").has(["needs_two_factor": true])
+                try await user.expect(403, "GET drives").hasCode("two-factor-required")
+                try await user.expect(403, "POST access-keys").hasCode("two-factor-required")
+                try await user.expect(403, "GET /\(user.name)?list-type=2")
+            }
+            try await dav.expect(403, "GET before")
+            try await dav.with(password: ben.token).expect(403, "GET before")
+            let appPassword: JSONValue = [
+                "username": "ben", "password": "\(APIClient.password)",
+                "scope": ["role": "manager"],
+            ]
+            try await ben.anonymous.expect(403, "POST sessions", appPassword)
+            try await ben.anonymous.expect(
+                401, "POST sessions", appPassword.with(["password": "wrong password"]))
+            try await device.get("drives")
+
+            _ = try await Self.enable(ben)
+            for client in ben.atEveryEdge { try await client.get("drives") }
+            try await ben.expect(409, "DELETE me/two-factor")
+        }
+    }
+
+    @Test func `an administrator's reset is in the user's audit log`() throws {
+        try APIClient.run { ada, ben in
+            _ = try await Self.enable(ben)
+            expectEqual(try await ada.get("users").list("users")[1]["two_factor"], true)
+            try await ada.expect(204, "DELETE users/ben/two-factor")
+            try await ben.signIn()
+            let log = try await ben.get("audit").rows("entries", "username", "description")
+            expectTrue(log.contains("ada Turned off two-factor authentication"), "\(log)")
         }
     }
 

@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct UserTests {
     @Test func `an invitation lets a new user choose a password once`() throws {
-        try APIClient.run(withSlotsFor: ["cleo"]) { ada, _ in
+        try APIClient.run(hasAllSlots: true) { ada, _ in
             let created = try await ada.expect(
                 201, "POST users", ["username": "cleo", "email": "cleo@example.org"])
             expectTrue(created.string("invitation.path").hasPrefix("/ui/#/invitation/cleo/hi_"))

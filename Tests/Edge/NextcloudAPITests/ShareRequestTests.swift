@@ -45,12 +45,13 @@ import Testing
         }
     }
 
-    @Test func `a recipient is found only by their whole name`() throws {
+    @Test func `a recipient is found by their name, or its beginning`() throws {
         try DAVClient.run(.nextcloud, withSlotsFor: ["car"]) { dora, _ in
             let carl: JSONValue = [
                 "label": "carl", "value": ["shareType": 0, "shareWith": "carl"],
             ]
-            try await dora.ocs(Self.sharees + "car").has(["exact": ["users": []]])
+            try await dora.ocs(Self.sharees + "car")
+                .has(["exact": ["users": []], "users": [carl]])
             for client in try await [dora, dora.signIn(.android), dora.signIn(.iOS)] {
                 let found = try await client.ocs(
                     Self.sharees + "carl&page=1&perPage=50&lookup=false"

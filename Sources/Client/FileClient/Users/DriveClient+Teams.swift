@@ -9,6 +9,7 @@ package struct TeamDetails: Equatable, Sendable {
     }
 
     package let name: String
+    package let displayName: String
     /// The creation time, as formatted by the edge.
     package let created: String
     package let members: [Member]
@@ -18,6 +19,7 @@ package struct TeamDetails: Equatable, Sendable {
             return nil
         }
         self.name = name
+        self.displayName = value["display_name"]?.text ?? name
         self.created = value["created_at"]?.text ?? ""
         self.members = members.compactMap { member in
             guard let user = member["username"]?.text, let role = member["role"]?.text else {
@@ -54,6 +56,12 @@ extension DriveClient {
     ) async throws(FileClientError) {
         _ = try await self.send(
             .post, ["teams"], Self.document(name, quotaBytes), about: "team \(name)")
+    }
+
+    /// Sets a team's display name.
+    package func renameTeam(_ name: String, to displayName: String) async throws(FileClientError) {
+        _ = try await self.send(
+            .patch, ["teams", name], ["display_name": .text(displayName)], about: "team \(name)")
     }
 
     /// Creates an additional drive for a team.

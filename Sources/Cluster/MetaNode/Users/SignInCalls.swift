@@ -64,6 +64,9 @@ final class SignInCalls: Sendable {
         }
         // Only the command can tell whether a code was used before, so keep counting until then.
         if terms.proof == nil { forgive() }
+        if terms.proof == nil, request.requiresTwoFactor, account?.isDisabled == false {
+            return Self.response(.twoFactorRequired)
+        }
         return await self.createSession(request, password.sha256, terms, on: meta, forgive)
     }
 

@@ -80,6 +80,8 @@ package enum CatalogKeys {
         case linkOfItem = 0x67
         case historyByAge = 0x68
         case loginApproval = 0x73
+        case emailClaim = 0x83
+        case accountPolicy = 0x84
         case uploadReceipt = 0x74
         case fences = 0x75
         case fileByContent = 0x78

@@ -64,6 +64,8 @@ package enum CommandTable {
         // Users.
         CreateUser.self,
         ChangeUser.self,
+        ClaimEmail.self,
+        ChangeAccountPolicy.self,
         InviteUser.self,
         AcceptInvitation.self,
         SetPassword.self,
@@ -75,6 +77,7 @@ package enum CommandTable {
         TouchUserSession.self,
         SetTwoFactor.self,
         CreateTeam.self,
+        RenameTeam.self,
         SetTeamMember.self,
         SetMembership.self,
         RemoveTeam.self,

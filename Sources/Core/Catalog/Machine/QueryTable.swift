@@ -21,6 +21,8 @@ package enum QueryTable {
         // Users.
         UserQuery.self,
         UsersQuery.self,
+        EmailClaimQuery.self,
+        AccountPolicyQuery.self,
         UserSessionQuery.self,
         UserSessionsQuery.self,
         LoginApprovalQuery.self,

@@ -73,6 +73,8 @@ package enum RowSchema {
         case .itemTombstone: ItemTombstone.self
         case .fileVersion: FileVersion.self
         case .user: User.self
+        case .emailClaim: UserName.self
+        case .accountPolicy: AccountPolicy.self
         case .userSession: UserSession.self
         case .upload: Upload.self
         case .uploadProgress: UploadProgress.self

@@ -49,6 +49,8 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         FavoriteRows.self,
         NotificationRows.self,
         InboxRows.self,
+        EmailClaimRows.self,
+        AccountPolicyRows.self,
     ]
 
     package let rawValue: UInt8

@@ -33,11 +33,7 @@ package struct ChangeUser: Command {
             return .noSuchUser
         }
         let before = user
-        user.isAdministrator = self.changes.isAdministrator ?? user.isAdministrator
-        user.isDisabled = self.changes.isDisabled ?? user.isDisabled
-        user.mayCreateBuckets = self.changes.mayCreateBuckets ?? user.mayCreateBuckets
-        user.displayName = self.changes.displayName ?? user.displayName
-        user.email = self.changes.email ?? user.email
+        self.changes.apply(to: &user)
         if user != before { try entry.set(user) }
         return .userChanged
     }
@@ -50,12 +46,27 @@ package struct UserChanges: Equatable, Sendable {
     package var mayCreateBuckets: Bool?
     package var displayName: String?
     package var email: String?
+    /// Whether an administrator vouches for `email`.
+    package var confirmsEmail = false
 
     package init() {}
+
+    package func apply(to user: inout User) {
+        user.isAdministrator = self.isAdministrator ?? user.isAdministrator
+        user.isDisabled = self.isDisabled ?? user.isDisabled
+        user.mayCreateBuckets = self.mayCreateBuckets ?? user.mayCreateBuckets
+        user.displayName = self.displayName ?? user.displayName
+        guard let email else { return }
+        let address = EmailAddress(email)
+        user.isEmailConfirmed =
+            address != nil && (self.confirmsEmail || address == user.confirmedEmail)
+        user.email = email
+    }
 
     /// Whether the changes go beyond the display name and email address.
     var affectsPermissions: Bool {
         self.isAdministrator != nil || self.isDisabled != nil || self.mayCreateBuckets != nil
+            || self.confirmsEmail
     }
 }
 
@@ -84,11 +95,15 @@ extension ChangeUser: WireMessage {
 }
 
 extension UserChanges: WireMessage {
+    /// Marks `confirmsEmail`. It precedes the optional last field, a Boolean, which can't be 2.
+    private static let confirmationTag: UInt8 = 2
+
     package func encode(into writer: inout ByteWriter) {
         writer.writeOptional(self.isAdministrator) { $0.write($1) }
         writer.writeOptional(self.isDisabled) { $0.write($1) }
         writer.writeOptional(self.displayName) { $0.writeString($1) }
         writer.writeOptional(self.email) { $0.writeString($1) }
+        if self.confirmsEmail { writer.write(Self.confirmationTag) }
         if let mayCreateBuckets { writer.write(mayCreateBuckets) }
     }
 
@@ -101,6 +116,11 @@ extension UserChanges: WireMessage {
         self.isDisabled = try reader.readOptional(flag)
         self.displayName = try reader.readOptional(label)
         self.email = try reader.readOptional(label)
+        var ahead = reader
+        if ahead.remaining > 0, try ahead.read(UInt8.self) == Self.confirmationTag {
+            self.confirmsEmail = true
+            reader = ahead
+        }
         if reader.remaining > 0 { self.mayCreateBuckets = try reader.readBool() }
     }
 }

@@ -36,7 +36,7 @@ package struct CreateUserSession: Command {
     package var slot: Slot? { self.user.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let user = try entry.view.users.user(self.user), !user.isDisabled,
+        guard var user = try entry.view.users.user(self.user), !user.isDisabled,
             user.password?.sha256 == self.password
         else { return .signInRefused }
         let sessions = try entry.view.users.sessions(of: self.user)
@@ -64,6 +64,11 @@ package struct CreateUserSession: Command {
         try entry.slotRows.set(
             UserSessionRows.self, CatalogKeys.userSession(self.token, of: self.user.slot),
             to: session.encoded)
+        if !isReauthentication {
+            // Not `entry.set(user)`: no permission changes, so the user's clients needn't wake.
+            user.lastSignIn = entry.now
+            try entry.slotRows.set(UserRows.self, CatalogKeys.user(self.user), to: user.encoded)
+        }
         var subject = Subject(self.user)
         subject.origin = self.terms.origin
         try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)

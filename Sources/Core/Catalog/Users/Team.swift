@@ -11,6 +11,11 @@ package struct Team: Equatable, Sendable {
     package internal(set) var members: [TeamMember] = []
     /// Whether the team is deleted. Its name is never reused.
     package internal(set) var isRemoved = false
+    /// The name shown to users, or empty if there is none.
+    package internal(set) var displayName = ""
+
+    /// The display name, or else the name.
+    package var title: String { self.displayName.isEmpty ? self.name.text : self.displayName }
 
     init(name: UserName, created: Timestamp) {
         self.name = name
@@ -41,22 +46,27 @@ extension OpenEntry {
 }
 
 extension Team: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    /// Version 2 appends the display name, and is only written if there is one.
+    private static let formatVersion: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
+        writer.write(self.displayName.isEmpty ? 1 : Self.formatVersion)
         writer.write(self.name)
         writer.write(self.created)
         writer.writeMessages(self.members)
         writer.write(self.isRemoved)
+        if !self.displayName.isEmpty { writer.writeString(self.displayName) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
+        let version = try reader.readVersion(upTo: Self.formatVersion)
         self.init(name: try UserName(from: &reader), created: try reader.readTimestamp())
         self.members = try reader.readMessages(
             field: "members", limit: CatalogLimits.usersPerTeam)
         self.isRemoved = try reader.readBool()
+        guard version >= 2 else { return }
+        self.displayName = try reader.readString(
+            field: "display name", bounds: 1...CatalogLimits.userLabelBytes)
     }
 }
 

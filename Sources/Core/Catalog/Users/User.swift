@@ -13,8 +13,12 @@ package struct User: Equatable, Sendable {
     package var mayCreateBuckets = false
     /// The name shown to other users. If empty, `name` is shown.
     package var displayName = ""
-    /// The user's email address. It is informational, and can't be used to sign in.
+    /// The user's email address, as it was entered.
     package var email = ""
+    /// Whether an administrator has set or confirmed `email`.
+    package var isEmailConfirmed = false
+    /// When a password last opened a session, or `nil` if that isn't known.
+    package var lastSignIn: Timestamp?
     /// The password, or `nil` until the user has set one.
     package var password: PasswordRecord?
     /// The pending invitation, if any.
@@ -32,6 +36,11 @@ package struct User: Equatable, Sendable {
         self.name = name
         self.created = created
         self.isAdministrator = isAdministrator
+    }
+
+    /// The address that signs the user in, provided that they also hold its claim (`ClaimEmail`).
+    package var confirmedEmail: EmailAddress? {
+        self.isEmailConfirmed && !self.isRemoved ? EmailAddress(self.email) : nil
     }
 
     /// Sets or removes the password, and revokes all credentials that the old one could have
@@ -74,11 +83,17 @@ extension User: WireMessage {
     private static let versionWithTeams: UInt8 = 2
     /// Version 3 appends `keyEpoch` and `mayCreateBuckets`, and is only written if either is set.
     private static let versionWithKeyEpoch: UInt8 = 3
+    /// Version 4 appends `isEmailConfirmed` and `lastSignIn`, and is only written if either is set.
+    private static let versionWithSignIn: UInt8 = 4
+
+    private var version: UInt8 {
+        if self.isEmailConfirmed || self.lastSignIn != nil { return Self.versionWithSignIn }
+        if self.keyEpoch != 0 || self.mayCreateBuckets { return Self.versionWithKeyEpoch }
+        return self.teams.isEmpty ? 1 : Self.versionWithTeams
+    }
 
     package func encode(into writer: inout ByteWriter) {
-        let version =
-            self.keyEpoch != 0 || self.mayCreateBuckets
-            ? Self.versionWithKeyEpoch : self.teams.isEmpty ? 1 : Self.versionWithTeams
+        let version = self.version
         writer.write(version)
         writer.write(self.name)
         writer.write(self.created)
@@ -94,10 +109,13 @@ extension User: WireMessage {
         guard version >= Self.versionWithKeyEpoch else { return }
         writer.write(self.keyEpoch)
         writer.write(self.mayCreateBuckets)
+        guard version >= Self.versionWithSignIn else { return }
+        writer.write(self.isEmailConfirmed)
+        writer.writeOptional(self.lastSignIn) { $0.write($1) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.versionWithKeyEpoch)
+        let version = try reader.readVersion(upTo: Self.versionWithSignIn)
         self.init(
             name: try UserName(from: &reader), created: try reader.readTimestamp(),
             isAdministrator: try reader.readBool())
@@ -117,6 +135,11 @@ extension User: WireMessage {
         guard version >= Self.versionWithKeyEpoch else { return }
         self.keyEpoch = try reader.read()
         self.mayCreateBuckets = try reader.readBool()
+        guard version >= Self.versionWithSignIn else { return }
+        self.isEmailConfirmed = try reader.readBool()
+        self.lastSignIn = try reader.readOptional { (reader) throws(FormatError) in
+            try reader.readTimestamp()
+        }
     }
 }
 

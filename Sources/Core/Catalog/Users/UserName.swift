@@ -1,21 +1,21 @@
 package import Primitives
 internal import Wire
 
-/// The name of a user or team: 3 to 40 characters from `a-z 0-9 -`, beginning and ending with a
-/// letter or digit. It never changes, and is also the name of their first drive.
+/// The name of a user or team: a `BucketName` of at most 40 characters. It never changes, and is
+/// also the name of their first drive.
 package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let text: String
     /// The first drive. Its slot holds all rows of the user or team.
     package let drive: BucketName
 
-    /// Returns `nil` if the name is invalid.
+    /// The valid names in short, for error messages.
+    package static let rule = "3 to 40 characters from a-z, 0-9, . and -"
+
+    /// Returns `nil` if the name is invalid. In a URL, it must not resemble a host's address or one
+    /// of Nextcloud's endpoints.
     package init?(_ text: String) {
-        let isAllowed = text.utf8.allSatisfy {
-            (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0)
-                || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) || $0 == UInt8(ascii: "-")
-        }
-        guard isAllowed, CatalogLimits.userNameBytes.contains(text.utf8.count),
-            let drive = BucketName(text)
+        guard CatalogLimits.userNameBytes.contains(text.utf8.count), let drive = BucketName(text),
+            !text.containsByte(".") || !(drive.isAddress || text.hasSuffix(".php"))
         else { return nil }
         self.text = text
         self.drive = drive

@@ -42,6 +42,9 @@ package struct SignedInUser: Equatable, Sendable {
     package let user: User
     /// Whether the user has two-factor authentication turned on.
     package let hasTwoFactor: Bool
+    /// Whether the session may only set up two-factor authentication. The edge derives it from the
+    /// `AccountPolicy`, so it isn't encoded.
+    package var needsTwoFactor = false
 
     package init(session: UserSession, user: User, hasTwoFactor: Bool = false) {
         self.hasTwoFactor = hasTwoFactor

@@ -16,24 +16,42 @@ package struct UsersQuery: Query {
     }
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UsersPage> {
-        .found(
-            UsersPage(
-                try view.users.page(after: self.after, limit: self.limit),
-                of: try view.ownedSlots()))
+        var users: [ListedUser] = []
+        for user in try view.users.page(after: self.after, limit: self.limit) {
+            let drive = view.drive(user.name.drive)
+            let row = try drive.row()
+            users.append(
+                ListedUser(
+                    user: user, hasTwoFactor: try view.users.twoFactor(of: user.name) != nil,
+                    usedBytes: (try drive.item(.root)?.bytes ?? 0) &+ (row?.reservedBytes ?? 0),
+                    quotaBytes: row?.quotaBytes))
+        }
+        return .found(UsersPage(users, of: try view.ownedSlots()))
     }
 
     package static func withoutSecrets(_ answer: UsersPage) -> UsersPage {
-        UsersPage(answer.users.map(\.withoutSecrets), of: answer.slots)
+        var users = answer.users
+        for index in users.indices { users[index].user = users[index].user.withoutSecrets }
+        return UsersPage(users, of: answer.slots)
     }
+}
+
+/// A user, and what administrators see of their other rows.
+package struct ListedUser: Equatable, Sendable {
+    package var user: User
+    package let hasTwoFactor: Bool
+    /// The bytes that count against the quota of the user's drive.
+    package let usedBytes: UInt64
+    package let quotaBytes: UInt64?
 }
 
 /// One page of a group's users.
 package struct UsersPage: Equatable, Sendable {
-    package let users: [User]
+    package let users: [ListedUser]
     /// The slots that the group owned at the time. The listing is complete for these.
     package let slots: SlotTally
 
-    package init(_ users: [User], of slots: SlotTally) {
+    package init(_ users: [ListedUser], of slots: SlotTally) {
         self.users = users
         self.slots = slots
     }
@@ -49,6 +67,24 @@ extension UsersQuery: WireMessage {
         self.init(
             after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.usersPage))
+    }
+}
+
+extension ListedUser: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.user)
+        writer.write(self.hasTwoFactor)
+        writer.write(self.usedBytes)
+        writer.writeOptional(self.quotaBytes) { $0.write($1) }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.user = try User(from: &reader)
+        self.hasTwoFactor = try reader.readBool()
+        self.usedBytes = try reader.read()
+        self.quotaBytes = try reader.readOptional { (reader) throws(FormatError) in
+            try reader.read()
+        }
     }
 }
 

@@ -8,6 +8,8 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
     case noSuchUser(UserName)
     case nameTaken(UserName)
     case nameReserved(UserName)
+    case emailTaken(EmailAddress)
+    case badEmail
     /// The change would leave no administrator.
     case lastAdministrator(UserName)
     case heirIsSame(UserName)
@@ -32,6 +34,8 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
             "The name \(name) is already used by a user, a bucket or the owner of an access key. "
                 + "Choose another name"
         case .nameReserved(let name): "The name \(name) is reserved. Choose another name"
+        case .emailTaken(let address): "Another user already has the email address \(address)"
+        case .badEmail: "Enter an email address such as ada@example.org"
         case .lastAdministrator(let name):
             "\(name) is the only administrator. Make another user an administrator first"
         case .heirIsSame(let name):

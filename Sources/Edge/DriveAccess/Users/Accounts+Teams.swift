@@ -55,6 +55,17 @@ extension Accounts {
         }
     }
 
+    /// Sets a team's display name, or removes it if it is empty.
+    ///
+    /// - Throws: `.noSuchTeam`.
+    package func renameTeam(
+        _ name: UserName, to displayName: String, by credential: Credential, deadline: Instant
+    ) async throws(AccountError) {
+        let rename = RenameTeam(name, to: displayName)
+        guard try await self.submit(rename, by: credential, deadline: deadline) == .teamRenamed
+        else { throw .noSuchTeam(name) }
+    }
+
     /// Creates an additional drive for a team.
     ///
     /// - Throws: `.noSuchTeam`, or `.driveNameTaken` if the name isn't available.

@@ -57,10 +57,16 @@ extension Accounts {
     /// 80 bits, which is too many to guess.
     private static let recoveryCodeBytes = 10
 
-    /// Turns off two-factor authentication.
+    /// Turns off two-factor authentication, also for a user who has lost their authenticator.
+    ///
+    /// - Throws: `.noSuchUser`.
     package func removeTwoFactor(
         of user: UserName, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
+        guard try await self.exists(user, deadline: deadline) else { throw .noSuchUser(user) }
+        try await self.audit(
+            .twoFactorChanged, name: user.text, [.twoFactor: "off"], in: [user.drive],
+            deadline: deadline)
         let set = SetTwoFactor(nil, of: user)
         guard try await self.submit(set, by: credential, deadline: deadline) == .twoFactorSet else {
             throw .noSuchUser(user)

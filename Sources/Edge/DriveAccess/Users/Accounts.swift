@@ -96,9 +96,9 @@ package struct Accounts: Sendable {
     // MARK: Users
 
     /// Returns all users that weren't removed, sorted by name.
-    package func users(deadline: Instant) async throws(AccountError) -> [User] {
+    package func users(deadline: Instant) async throws(AccountError) -> [ListedUser] {
         try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.users(deadline: deadline).filter { !$0.isRemoved }
+            try await self.cluster.users(deadline: deadline).filter { !$0.user.isRemoved }
         }
     }
 
@@ -113,13 +113,16 @@ package struct Accounts: Sendable {
         /// Whether the user takes over the access keys and buckets of an existing owner with the
         /// same name.
         package var adoptsOwner = false
+        /// The profile and further permissions.
+        package var changes = UserChanges()
 
         package init(_ name: UserName) { self.name = name }
     }
 
     /// Creates a user and a drive of the same name.
     ///
-    /// - Throws: `.nameTaken` or `.nameReserved` if the name isn't available, or `.badPassword`.
+    /// - Throws: `.nameTaken` or `.nameReserved` if the name isn't available, `.badPassword`,
+    ///   `.badEmail` or `.emailTaken`.
     package func create(
         _ user: NewUser, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
@@ -132,6 +135,8 @@ package struct Accounts: Sendable {
             // Such a key would have access to the new drive.
             guard !keys.contains(where: { $0.owner == name.owner }) else { throw .nameTaken(name) }
         }
+        // Claimed first, so that an address in use doesn't leave a user without a profile.
+        try await self.claimEmail(in: user.changes, for: name, by: credential, deadline: deadline)
         var record: PasswordRecord?
         if let password = user.password { record = try await self.record(of: password) }
         for _ in 0..<Self.wrappingAttempts {
@@ -142,7 +147,9 @@ package struct Accounts: Sendable {
                 name: name, isAdministrator: user.isAdministrator, password: record,
                 wrappedKey: key.bytes, quotaBytes: user.quotaBytes)
             switch try await self.submit(create, by: credential, deadline: deadline) {
-            case .userCreated: return
+            case .userCreated:
+                guard user.changes != UserChanges() else { return }
+                return try await self.change(name, user.changes, by: credential, deadline: deadline)
             case .nameTaken: throw .nameTaken(name)
             case .limitReached: throw .masterKeyRotating
             case .wrongMasterKey: continue
@@ -153,7 +160,8 @@ package struct Accounts: Sendable {
 
     /// Changes a user's profile, permissions or status.
     ///
-    /// - Throws: `.noSuchUser`, or `.lastAdministrator` if no administrator would be left.
+    /// - Throws: `.noSuchUser`, `.badEmail`, `.emailTaken`, or `.lastAdministrator` if no
+    ///   administrator would be left.
     package func change(
         _ name: UserName, _ changes: UserChanges, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
@@ -161,12 +169,46 @@ package struct Accounts: Sendable {
         if changes.isAdministrator == false || changes.isDisabled == true {
             try await self.requireOtherAdministrator(name, deadline: deadline)
         }
+        try await self.claimEmail(in: changes, for: name, by: credential, deadline: deadline)
         let change = ChangeUser(name, changes)
         guard try await self.submit(change, by: credential, deadline: deadline) == .userChanged
         else {
             throw .noSuchUser(name)
         }
         if changes.isDisabled == true { await self.revokeLocks(of: name, deadline: deadline) }
+    }
+
+    /// Claims the email address that the changes confirm, if any.
+    private func claimEmail(
+        in changes: UserChanges, for name: UserName, by credential: Credential, deadline: Instant
+    ) async throws(AccountError) {
+        guard changes.confirmsEmail, let email = changes.email, !email.isEmpty else { return }
+        guard let address = EmailAddress(email) else { throw .badEmail }
+        let claimant = try await self.mappingErrors { () async throws(ClusterError) in
+            try await self.cluster.query(EmailClaimQuery(address), deadline: deadline).found
+        }
+        guard claimant != name else { return }
+        if let claimant {
+            let other = try await self.mappingErrors { () async throws(ClusterError) in
+                try await self.cluster.query(UserQuery(claimant), deadline: deadline).found
+            }
+            guard other?.confirmedEmail != address else { throw .emailTaken(address) }
+        }
+        let claim = ClaimEmail(address, for: name, replacing: claimant)
+        guard try await self.submit(claim, by: credential, deadline: deadline) == .emailClaimed
+        else { throw .emailTaken(address) }
+    }
+
+    package func policy(deadline: Instant) async throws(AccountError) -> AccountPolicy {
+        try await self.mappingErrors { () async throws(ClusterError) in
+            try await self.cluster.accountPolicy(deadline: deadline)
+        }
+    }
+
+    package func changePolicy(
+        _ change: ChangeAccountPolicy, by credential: Credential, deadline: Instant
+    ) async throws(AccountError) {
+        _ = try await self.submit(change, by: credential, deadline: deadline)
     }
 
     /// Sets the quota of a user's drive in bytes, or removes it if `quotaBytes` is `nil`.
@@ -238,7 +280,7 @@ package struct Accounts: Sendable {
     private func requireOtherAdministrator(
         _ name: UserName, deadline: Instant
     ) async throws(AccountError) {
-        let administrators = try await self.users(deadline: deadline)
+        let administrators = try await self.users(deadline: deadline).map(\.user)
             .filter { $0.isAdministrator && !$0.isDisabled }.map(\.name)
         guard administrators != [name] else { throw .lastAdministrator(name) }
     }
@@ -254,29 +296,34 @@ package struct Accounts: Sendable {
     /// The number of display names that are looked up concurrently.
     private static let maxConcurrentLookups = 32
 
-    /// Returns the users' display names, omitting those who have none or whose group is
+    /// Returns the display names of users and teams, omitting those who have none or whose group is
     /// unavailable.
     package func displayNames(
         of names: Set<UserName>, deadline: Instant
     ) async -> [UserName: String] {
-        await withTaskGroup(of: User?.self) { group in
+        await withTaskGroup(of: (UserName, String).self) { group in
             var found: [UserName: String] = [:]
-            func note(_ user: User?) {
-                guard let user, !user.displayName.isEmpty else { return }
-                found[user.name] = user.displayName
-            }
             for (place, name) in names.enumerated() {
-                if place >= Self.maxConcurrentLookups, let user = await group.next() { note(user) }
+                if place >= Self.maxConcurrentLookups, let (name, text) = await group.next() {
+                    found[name] = text
+                }
                 group.addTask {
-                    do throws(ClusterError) {
-                        return try await self.cluster.query(UserQuery(name), deadline: deadline)
-                            .found
-                    } catch { return nil }
+                    let text = await self.displayName(of: name, deadline: deadline)
+                    return (name, text)
                 }
             }
-            for await user in group { note(user) }
-            return found
+            for await (name, text) in group { found[name] = text }
+            return found.filter { !$0.value.isEmpty }
         }
+    }
+
+    private func displayName(of name: UserName, deadline: Instant) async -> String {
+        do throws(ClusterError) {
+            let user = try await self.cluster.query(UserQuery(name), deadline: deadline).found
+            if let user { return user.displayName }
+            let team = try await self.cluster.query(TeamQuery(name), deadline: deadline).found
+            return team?.displayName ?? ""
+        } catch { return "" }
     }
 
     // MARK: Passwords

@@ -102,6 +102,10 @@ struct AuditDescription {
         case .quota where self.details[.quota] == "none": "Removed the quota"
         case .quota: "Changed the quota" + self[.quota, " to ", " bytes"]
         case .buckets: "Changed the permission to create buckets"
+        case .directoryOn: "Turned on the directory"
+        case .directoryOff: "Turned off the directory"
+        case .twoFactorRequired: "Required two-factor authentication"
+        case .twoFactorOptional: "Made two-factor authentication optional"
         }
     }
 }

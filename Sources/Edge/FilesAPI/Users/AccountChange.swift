@@ -11,6 +11,10 @@ enum AccountChange: String {
     case profile
     case quota
     case buckets
+    case directoryOn = "directory-on"
+    case directoryOff = "directory-off"
+    case twoFactorRequired = "two-factor-required"
+    case twoFactorOptional = "two-factor-optional"
 
     static func text(_ changes: [AccountChange], of account: String) -> String {
         guard !changes.isEmpty else { return account }

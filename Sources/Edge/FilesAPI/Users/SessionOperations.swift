@@ -66,12 +66,12 @@ enum SessionOperations {
         signingIn signIn: UserAuthenticator.SignIn, _ request: FilesRequest
     ) async throws(Refusal) {
         let session = try await request.users.signIn(signIn, deadline: request.deadline)
-        request.exchange.user = signIn.name
+        request.exchange.user = session.user.text
         await request.respond(
             .created,
             .object([
                 Member("token", .text(session.token)), Member("id", .text(session.name.id)),
-                Member("user", .object([Member("username", .text(signIn.name))])),
+                Member("user", .object([Member("username", .text(session.user.text))])),
             ])
         ) { headers in
             // A scoped session is for an app. The browser that requests it keeps its own.

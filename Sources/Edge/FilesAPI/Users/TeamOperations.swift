@@ -57,6 +57,7 @@ enum TeamOperations {
     private static func describe(_ team: Team, displayNames: [UserName: String]) -> JSONValue {
         .object([
             Member("name", .text(team.name.text)),
+            Member("display_name", .text(team.title)),
             Member("created_at", .text(ISOTime.text(team.created))),
             Member(
                 "members",
@@ -76,15 +77,32 @@ enum TeamOperations {
         let document = try await request.document()
         let name = try document.user("name")
         let quota = try document.number("quota_bytes")
+        let title = try UserOperations.label("display_name", document) ?? ""
         do throws(AccountError) {
             try await request.accounts.createTeam(
                 name, quotaBytes: quota, by: request.credential, deadline: request.deadline)
+            if !title.isEmpty {
+                try await request.accounts.renameTeam(
+                    name, to: title, by: request.credential, deadline: request.deadline)
+            }
         } catch {
             var refusal = Refusal(of: error)
             if refusal.field == "username" { refusal.field = "name" }
             throw refusal
         }
         await request.respond(.created, .object([Member("name", .text(name.text))]))
+    }
+
+    /// Changes the team's display name.
+    static func rename(_ request: FilesRequest) async throws(Refusal) {
+        let name = try self.name(request)
+        guard let title = try UserOperations.label("display_name", try await request.document())
+        else { throw .invalid("display_name", "display_name is missing") }
+        try await mappingErrors { () throws(AccountError) in
+            try await request.accounts.renameTeam(
+                name, to: title, by: request.credential, deadline: request.deadline)
+        }
+        await request.respond(.noContent)
     }
 
     static func remove(_ request: FilesRequest) async throws(Refusal) {
@@ -98,12 +116,12 @@ enum TeamOperations {
         await request.respond(.noContent)
     }
 
-    /// Adds a member, or changes their role.
+    /// Adds a member, or changes their role. Members are editors by default.
     static func setMember(_ request: FilesRequest) async throws(Refusal) {
         let (team, user) = (try self.name(request), try self.member(request))
-        guard let role = try await request.document().role("role") else {
-            throw .invalid("role", "role is missing")
-        }
+        let document = try await request.document()
+        try document.allow(only: ["role"])
+        let role = try document.role("role") ?? .editor
         try await self.set(role, of: user, in: team, request)
     }
 
@@ -139,7 +157,7 @@ enum TeamOperations {
         let team = try self.name(request)
         let document = try await request.document()
         guard let drive = BucketName(try document.requiredText("name")) else {
-            throw .invalid("name", "name must be 3 to 40 characters (a-z, 0-9 and hyphens)")
+            throw .invalid("name", "name must have \(UserName.rule)")
         }
         let quota = try document.number("quota_bytes")
         try await mappingErrors { () throws(AccountError) in

@@ -12,7 +12,12 @@ enum TwoFactorOperations {
         let isOn = try await mappingErrors { () throws(AccountError) in
             try await request.accounts.hasTwoFactor(user, deadline: request.deadline)
         }
-        await request.respond(.ok, .object([Member("enabled", .bool(isOn))]))
+        let policy = try await request.users.directory.policy(deadline: request.deadline)
+        await request.respond(
+            .ok,
+            .object([
+                Member("enabled", .bool(isOn)), Member("required", .bool(policy.requiresTwoFactor)),
+            ]))
     }
 
     /// Returns a new secret, as text and as a URL for a QR code. It isn't active yet.
@@ -49,12 +54,26 @@ enum TwoFactorOperations {
     }
 
     static func remove(_ request: FilesRequest) async throws(Refusal) {
-        let user = try request.user
+        let policy = try await request.users.directory.policy(deadline: request.deadline)
+        guard !policy.requiresTwoFactor else {
+            throw Refusal(
+                .conflict, code: "two-factor-enforced",
+                "Your administrator requires two-factor authentication, so it can't be turned off")
+        }
+        try await self.remove(of: try request.user, request)
+    }
+
+    /// Turns off two-factor authentication for a user who has lost their authenticator.
+    static func reset(_ request: FilesRequest) async throws(Refusal) {
+        try UserOperations.requireAdministrator(request)
+        try await self.remove(of: try UserOperations.name(request), request)
+    }
+
+    private static func remove(of user: UserName, _ request: FilesRequest) async throws(Refusal) {
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.removeTwoFactor(
                 of: user, by: request.credential, deadline: request.deadline)
         }
-        request.audit(.twoFactorChanged, user, details: [.twoFactor: "off"])
         await request.respond(.noContent)
     }
 }

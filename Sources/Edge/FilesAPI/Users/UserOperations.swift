@@ -20,8 +20,8 @@ enum UserOperations {
             // The session's scope covers only part of the drive.
             guard case .refused = error else { throw Refusal(of: error) }
         }
-        guard case .object(let members) = self.describe(user) else { return }
-        await request.respond(.ok, .object(members + [Member("drive", drive)]))
+        let setup = Member("needs_two_factor", .bool(signedIn.needsTwoFactor))
+        await request.respond(.ok, .object(self.members(of: user) + [setup, Member("drive", drive)]))
     }
 
     /// Changes the user's display name and email address.
@@ -36,9 +36,8 @@ enum UserOperations {
         }
         request.users.forget(signedIn.session.token)
         request.audit(.userChanged, name, [.profile])
-        user.displayName = changes.displayName ?? user.displayName
-        user.email = changes.email ?? user.email
-        await request.respond(.ok, self.describe(user))
+        changes.apply(to: &user)
+        await request.respond(.ok, .object(self.members(of: user)))
     }
 
     /// Changes the password, revokes all sessions, and responds with a new one.
@@ -87,16 +86,13 @@ enum UserOperations {
         user.isAdministrator = try document.flag("administrator")
         user.quotaBytes = try document.number("quota_bytes")
         user.password = try document.text("password")
-        var changes = try self.changes(document)
-        changes.mayCreateBuckets = try document.choice("may_create_buckets")
+        user.changes = try self.changes(document)
+        user.changes.confirmsEmail = user.changes.email != nil
+        user.changes.mayCreateBuckets = try document.choice("may_create_buckets")
         let new = user
         let deadline = request.deadline
         let secret = try await mappingErrors { () throws(AccountError) in
             try await request.accounts.create(new, by: request.credential, deadline: deadline)
-            if changes != UserChanges() {
-                try await request.accounts.change(
-                    new.name, changes, by: request.credential, deadline: deadline)
-            }
             return new.password == nil
                 ? try await request.accounts.invite(
                     new.name, isReset: false, by: request.credential, deadline: deadline)
@@ -119,7 +115,7 @@ enum UserOperations {
     }
 
     /// Returns a string that is safe to show on other users' screens and terminals.
-    private static func label(_ name: String, _ document: JSONBody) throws(Refusal) -> String? {
+    static func label(_ name: String, _ document: JSONBody) throws(Refusal) -> String? {
         let text = try document.text(name, limitBytes: CatalogLimits.userLabelBytes)
         let isShown = text?.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
         guard isShown ?? true else {
@@ -133,6 +129,7 @@ enum UserOperations {
         let name = try self.name(request)
         let document = try await request.document()
         var changes = try self.changes(document)
+        changes.confirmsEmail = changes.email != nil
         changes.isAdministrator = try document.choice("administrator")
         changes.isDisabled = try document.choice("disabled")
         changes.mayCreateBuckets = try document.choice("may_create_buckets")
@@ -236,22 +233,35 @@ enum UserOperations {
             request)
     }
 
-    private static func name(_ request: FilesRequest) throws(Refusal) -> UserName {
+    static func name(_ request: FilesRequest) throws(Refusal) -> UserName {
         guard let name = UserName(request.captures[0]) else {
             throw Refusal(.notFound, code: "no-such-user", "Invalid username")
         }
         return name
     }
 
-    private static func describe(_ user: User) -> JSONValue {
-        .object([
+    private static func describe(_ listed: ListedUser) -> JSONValue {
+        .object(
+            self.members(of: listed.user) + [
+                Member("two_factor", .bool(listed.hasTwoFactor)),
+                Member("used_bytes", .size(listed.usedBytes)),
+                Member("quota_bytes", listed.quotaBytes.map { .size($0) } ?? .null),
+                Member(
+                    "last_sign_in_at",
+                    listed.user.lastSignIn.map { .text(ISOTime.text($0)) } ?? .null),
+            ])
+    }
+
+    private static func members(of user: User) -> [Member] {
+        [
             Member("username", .text(user.name.text)),
             Member("display_name", .text(user.displayName)),
             Member("email", .text(user.email)),
+            Member("email_confirmed", .bool(user.isEmailConfirmed)),
             Member("administrator", .bool(user.isAdministrator)),
             Member("disabled", .bool(user.isDisabled)),
             Member("may_create_buckets", .bool(user.mayCreateBuckets)),
             Member("created_at", .text(ISOTime.text(user.created))),
-        ])
+        ]
     }
 }

@@ -15,7 +15,8 @@ import Synchronization
 /// network that created it, and lookups have their own guess limit.
 final class PasswordSessions: Sendable {
     struct Source: Hashable, Sendable {
-        let user: UserName?
+        /// The username or email address in lower case.
+        let login: String
         let network: ClientNetwork
     }
 
@@ -41,7 +42,7 @@ final class PasswordSessions: Sendable {
     }
 
     func key(of password: String, from source: Source) -> [UInt8] {
-        let text = "\(source.user?.text ?? "")\0\(source.network.text)\0\(password)"
+        let text = "\(source.login)\0\(source.network.text)\0\(password)"
         return SHA256.hash(self.salt + Array(text.utf8))
     }
 
@@ -125,7 +126,8 @@ extension UserAuthenticator {
         named name: String, password: String, label: String, address: String, bypassCache: Bool,
         deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
-        let source = PasswordSessions.Source(user: UserName(name), network: ClientNetwork(address))
+        let login = EmailAddress(name)?.text ?? UserName(name.lowercased())?.text ?? ""
+        let source = PasswordSessions.Source(login: login, network: ClientNetwork(address))
         let key = self.byPassword.key(of: password, from: source)
         do throws(Refusal) {
             try self.byPassword.admit(key, from: source, now: self.environment.now)
@@ -149,7 +151,8 @@ extension UserAuthenticator {
             let found = try await self.session(
                 TokenHash(of: token), in: slot, bypassCache: bypassCache, deadline: deadline)
             // With two-factor authentication, the password alone isn't enough.
-            if found?.hasTwoFactor == false { return found }
+            let policy = try await self.directory.policy(deadline: deadline)
+            if found?.hasTwoFactor == false, !policy.requiresTwoFactor { return found }
             self.byPassword.known.forget(key)
         }
         return nil

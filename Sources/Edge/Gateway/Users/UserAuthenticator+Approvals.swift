@@ -16,7 +16,9 @@ extension UserAuthenticator {
     ) async throws(Refusal) -> Bool {
         var pending = credentials
         pending.lifetimeSeconds = LoginApproval.lifetimeSeconds
-        let user = try await self.verify(pending, for: .pendingSession, login, deadline: deadline)
+        let account = try await self.directory.account(pending.name, deadline: deadline)
+        let user = try await self.verify(
+            pending, of: account, for: .pendingSession, login, deadline: deadline)
         do throws(ClusterError) {
             let approve = ApproveLogin(login, by: user)
             return try await self.cluster.submit(approve, deadline: deadline) == .loginApproved
@@ -27,10 +29,7 @@ extension UserAuthenticator {
     package func approver(
         of login: TokenHash, deadline: Instant
     ) async throws(Refusal) -> UserName? {
-        do throws(ClusterError) {
-            return try await self.cluster.query(LoginApprovalQuery(login), deadline: deadline)
-                .found?.user
-        } catch { throw Refusal(of: error) }
+        try await self.directory.find(LoginApprovalQuery(login), deadline: deadline)?.user
     }
 
     /// Creates the token of an approved sign-in. Returns `nil` before the approval, and after the

@@ -16,9 +16,10 @@ package final class UserAuthenticator: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
     private let passwords: PasswordHashing
-    private let known: TTLCache<[UInt8], SignedInUser, ClusterError>
+    private let known: TTLCache<[UInt8], SignedInUser, Refusal>
     let byPassword: PasswordSessions
     let failures: FailedSignIns
+    package let directory: UserDirectory
 
     /// The cache lifetime, and so how long a revoked session may still work.
     private static let sessionLifetime: Duration = .seconds(1)
@@ -37,6 +38,7 @@ package final class UserAuthenticator: Sendable {
         self.environment = environment
         self.cluster = cluster
         self.passwords = passwords
+        self.directory = UserDirectory(environment: environment, cluster: cluster)
         self.known = TTLCache(
             lifetime: Self.sessionLifetime, maxEntries: Self.maxSessions,
             maxNegativeEntries: Self.maxNegativeEntries)
@@ -46,20 +48,26 @@ package final class UserAuthenticator: Sendable {
     // MARK: Authenticating
 
     /// Returns the request's user, or `nil` if it has no valid session token.
+    ///
+    /// - Parameter allowsSetup: Whether to return a user who `needsTwoFactor` instead of throwing
+    ///   403. The caller must then limit what they do.
     package func user(
-        asking exchange: APIExchange, deadline: Instant
+        asking exchange: APIExchange, allowsSetup: Bool = false, deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
         guard let text = Self.token(of: exchange) else { return nil }
-        return try await self.user(withToken: text, for: exchange, deadline: deadline)
+        return try await self.user(
+            withToken: text, for: exchange, allowsSetup: allowsSetup, deadline: deadline)
     }
 
     /// Returns the user of a token, or `nil` if it is malformed, expired or revoked.
     package func user(
-        withToken text: String, for exchange: APIExchange, deadline: Instant
+        withToken text: String, for exchange: APIExchange, allowsSetup: Bool = false,
+        deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
         guard let secret = BearerToken(text), secret.kind == .session else { return nil }
         return try await self.user(
-            withSession: TokenHash(of: text), in: secret.slot, for: exchange, deadline: deadline)
+            withSession: TokenHash(of: text), in: secret.slot, for: exchange,
+            allowsSetup: allowsSetup, deadline: deadline)
     }
 
     /// Authenticates a request by a session. The request is stopped if the session is revoked
@@ -68,13 +76,18 @@ package final class UserAuthenticator: Sendable {
     /// - Returns: `nil` if the session is revoked, expired or suspended.
     package func user(
         withSession token: TokenHash, in slot: Slot, for exchange: APIExchange,
-        deadline: Instant
+        allowsSetup: Bool = false, deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
         // A revocation may be what woke the request, and the cache wouldn't show it yet.
         let found = try await self.session(
             token, in: slot, bypassCache: exchange.hasWaited, deadline: deadline)
         guard let found else { return nil }
         exchange.user = found.user.name.text
+        if found.needsTwoFactor {
+            // The user may finish the setup at another edge, and must then be let in at once.
+            self.forget(token)
+            guard allowsSetup else { throw Self.twoFactorRequired }
+        }
         exchange.requireCredential { try await self.session(token, in: slot, deadline: $0) != nil }
         self.requireTeams(of: found, for: exchange)
         return found
@@ -97,18 +110,21 @@ package final class UserAuthenticator: Sendable {
     func session(
         _ token: TokenHash, in slot: Slot, bypassCache: Bool = false, deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
-        do throws(ClusterError) {
-            return try await self.known.value(
-                token.sha256, in: self.environment, deadline: deadline, bypassCache: bypassCache
-            ) {
-                () async throws(ClusterError) -> SignedInUser? in
-                let found = try await self.cluster.query(
-                    UserSessionQuery(token, in: slot), deadline: deadline
-                ).found
-                if let found { self.noteUse(of: found.session) }
-                return found
+        try await self.known.value(
+            token.sha256, in: self.environment, deadline: deadline, bypassCache: bypassCache
+        ) { () async throws(Refusal) -> SignedInUser? in
+            guard
+                var found = try await self.directory.find(
+                    UserSessionQuery(token, in: slot), deadline: deadline)
+            else { return nil }
+            self.noteUse(of: found.session)
+            // App passwords keep working. A device has no way to set up anything.
+            if found.session.mayManageAccount, !found.hasTwoFactor {
+                let policy = try await self.directory.policy(deadline: deadline)
+                found.needsTwoFactor = policy.requiresTwoFactor
             }
-        } catch { throw Refusal(of: error) }
+            return found
+        }
     }
 
     /// Returns whether a request's session may take sensitive actions without the password.
@@ -118,7 +134,7 @@ package final class UserAuthenticator: Sendable {
         if session.isRecentlyAuthenticated(at: self.environment.wallClock) { return true }
         // The user may have just reauthenticated, at any edge.
         self.forget(session.token)
-        let current = try await self.user(asking: exchange, deadline: deadline)
+        let current = try await self.user(asking: exchange, allowsSetup: true, deadline: deadline)
         return current?.session.isRecentlyAuthenticated(at: self.environment.wallClock) == true
     }
 
@@ -208,10 +224,12 @@ package final class UserAuthenticator: Sendable {
         /// The secret token. Only its hash is stored, so it can't be retrieved later.
         package let token: String
         package let name: TokenHash
+        package let user: UserName
     }
 
     /// The credentials and origin of a sign-in attempt.
     package struct SignIn: Sendable {
+        /// The username or confirmed email address, in any case.
         package let name: String
         package let password: String
         package let label: String
@@ -238,12 +256,14 @@ package final class UserAuthenticator: Sendable {
     ///
     /// - Throws: 401 if the password is wrong or a code is needed, or 429 after too many attempts.
     package func signIn(_ wanted: SignIn, deadline: Instant) async throws(Refusal) -> NewSession {
+        let account = try await self.directory.account(wanted.name, deadline: deadline)
         // An invalid name gets no token, and `verify` refuses it.
-        let token = wanted.existingToken ?? UserName(wanted.name).map(self.makeToken) ?? ""
+        let token = wanted.existingToken ?? account.map { self.makeToken(for: $0.name) } ?? ""
         let session = TokenHash(of: token)
         let purpose: SignInPurpose = wanted.existingToken == nil ? .session : .reauthentication
-        _ = try await self.verify(wanted, for: purpose, session, deadline: deadline)
-        return NewSession(token: token, name: session)
+        let user = try await self.verify(
+            wanted, of: account, for: purpose, session, deadline: deadline)
+        return NewSession(token: token, name: session, user: user)
     }
 
     func makeToken(for user: UserName) -> String {
@@ -253,11 +273,11 @@ package final class UserAuthenticator: Sendable {
 
     /// Has the leader of the user's group verify the password and write the session.
     func verify(
-        _ wanted: SignIn, for purpose: SignInPurpose, _ session: TokenHash, deadline: Instant
+        _ wanted: SignIn, of found: UserDirectory.Account?, for purpose: SignInPurpose,
+        _ session: TokenHash, deadline: Instant
     ) async throws(Refusal) -> UserName {
         // Hash even for unknown users, so that timing doesn't reveal which exist.
-        let user = UserName(wanted.name)
-        let account = try await self.account(of: user, deadline: deadline)
+        let (user, account) = (found?.name, found?.user)
         let record = account?.password
         func fail(_ reason: FailedSignIns.Reason) {
             let known = record == nil ? nil : user
@@ -276,6 +296,8 @@ package final class UserAuthenticator: Sendable {
             fail(.unknownUser)
             throw Self.wrongPassword
         }
+        // Only a session without a scope can set up two-factor authentication.
+        let policy = wanted.scope == nil ? nil : try await self.directory.policy(deadline: deadline)
         let outcome: ClusterClient.SignIn
         do throws(ClusterError) {
             outcome = try await self.cluster.signIn(user, deadline: deadline) { group in
@@ -286,6 +308,7 @@ package final class UserAuthenticator: Sendable {
                 request.code = wanted.code
                 request.scope = wanted.scope
                 request.purpose = purpose
+                request.requiresTwoFactor = policy?.requiresTwoFactor ?? false
                 return request
             }
         } catch { throw Refusal(of: error) }
@@ -298,6 +321,7 @@ package final class UserAuthenticator: Sendable {
             // Every sign-in with two-factor authentication begins without a code.
             if wanted.code?.isEmpty == false { fail(.wrongCode) }
             throw Self.codeNeeded
+        case .twoFactorRequired: throw Self.twoFactorRequired
         case .tooManyAttempts(let seconds):
             fail(.throttled)
             throw .tooManyPasswords(waitSeconds: UInt64(seconds))
@@ -309,17 +333,12 @@ package final class UserAuthenticator: Sendable {
         .unauthorized, code: "code-needed",
         "Enter the code from your authenticator app, or a recovery code", field: "code")
 
+    package static let twoFactorRequired = Refusal(
+        .forbidden, code: "two-factor-required",
+        "Your administrator requires two-factor authentication. Set it up in the web app")
+
     private static let wrongPassword = Refusal(
         .protocolSpecific, status: .unauthorized, "Incorrect username or password")
-
-    private func account(
-        of user: UserName?, deadline: Instant
-    ) async throws(Refusal) -> User? {
-        guard let user else { return nil }
-        do throws(ClusterError) {
-            return try await self.cluster.query(UserQuery(user), deadline: deadline).found
-        } catch { throw Refusal(of: error) }
-    }
 
     /// Revokes a session, and returns whether it existed. This edge rejects its token immediately,
     /// and the others within a second.

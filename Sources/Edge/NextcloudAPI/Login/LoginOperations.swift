@@ -96,9 +96,9 @@ struct LoginOperations {
     private func redirect(_ exchange: APIExchange) async throws(DAVProblem) {
         try await self.show(exchange, for: Self.app(of: exchange), isRemote: false) {
             signIn throws(Refusal) in
-            let token = try await self.users.signIn(signIn, deadline: exchange.deadline).token
+            let new = try await self.users.signIn(signIn, deadline: exchange.deadline)
             var headers = exchange.makeHeaders()
-            let login = "server:\(exchange.url(of: ""))&user:\(signIn.name)&password:\(token)"
+            let login = "server:\(exchange.url(of: ""))&user:\(new.user)&password:\(new.token)"
             headers.addChecked("Location", "\(Self.phoneScheme)://login/\(login)")
             headers.addChecked("Cache-Control", "no-store")
             await exchange.respond(.seeOther, headers)
@@ -167,8 +167,8 @@ private enum LoginPage {
             <p class="problem"><strong>Did someone send you this link?
              Then close this page.</strong> Signing in would give them your files.
              Continue only if you just started to sign in from the app yourself.</p>
-            <label>Username <input name="username" type="text" autocomplete="username" required
-             autofocus></label>
+            <label>Username or email <input name="username" type="text" autocomplete="username"
+             autocapitalize="none" required autofocus></label>
             <label>Password <input name="password" type="password"
              autocomplete="current-password" required></label>
             <label>Two-factor code, if you use one <input name="code" type="text"

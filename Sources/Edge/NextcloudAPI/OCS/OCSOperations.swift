@@ -94,7 +94,7 @@ enum OCSOperations {
             return try await SearchMethods.call(words.dropFirst(2), request)
         default:
             guard words.starts(with: OCSShareOperations.prefix) else { throw .unknownEndpoint }
-            return try await OCSShareOperations(request).call(
+            return try await OCSShareOperations(request, api.dav.users.directory).call(
                 Array(words.dropFirst(OCSShareOperations.prefix.count)))
         }
     }

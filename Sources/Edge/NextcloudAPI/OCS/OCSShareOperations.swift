@@ -49,9 +49,13 @@ struct OCSShareOperations {
     }
 
     private let request: DAVRequest
+    private let directory: UserDirectory
     private var own: BucketName { self.request.user.drive }
 
-    init(_ request: DAVRequest) { self.request = request }
+    init(_ request: DAVRequest, _ directory: UserDirectory) {
+        self.request = request
+        self.directory = directory
+    }
 
     func call(_ words: [String]) async throws(DAVProblem) -> JSONValue {
         let form = try await RequestParameters(self.request.exchange)
@@ -310,34 +314,33 @@ struct OCSShareOperations {
         }
     }
 
-    /// Searches for recipients. Users can't enumerate accounts, so this finds only an exact
-    /// username and the user's own teams.
+    /// Searches the directory for recipients.
     private func recipients(_ text: String) async throws(DAVProblem) -> JSONValue {
-        func entry(_ name: String, _ kind: Kind) -> JSONValue {
-            [
-                "label": .text(name),
-                "value": ["shareType": .integer(kind.rawValue), "shareWith": .text(name)],
-            ]
+        let found = try await mappingErrors { () throws(Refusal) in
+            try await self.directory.search(
+                text, by: self.request.signedIn, deadline: self.request.deadline)
         }
-        let text = text.lowercased()
-        var users: [JSONValue] = []
-        if let name = UserName(text), name != self.request.user,
-            try await self.isKnown(name, .user)
-        {
-            users = [entry(name.text, .user)]
+        func lists(_ entries: [UserDirectory.Entry]) -> [JSONValue.Member] {
+            func list(_ kind: Kind) -> JSONValue {
+                .array(
+                    entries.filter { $0.isTeam == (kind == .team) && $0.name != self.request.user }
+                        .map { Self.describe($0, as: kind) })
+            }
+            return [.init("users", list(.user)), .init("groups", list(.team))]
+                + ["remotes", "remote_groups", "emails", "circles", "rooms", "lookup"]
+                .map { JSONValue.Member($0, []) }
         }
-        let teams = self.request.subject.teams.map(\.team.text).filter { $0.contains(text) }
-        let others = ["remotes", "remote_groups", "emails", "circles", "rooms", "lookup"]
-            .map { JSONValue.Member($0, []) }
-        let exact: [JSONValue.Member] = [
-            .init("users", .array(users)),
-            .init("groups", .array(teams.filter { $0 == text }.map { entry($0, .team) })),
+        let exact = JSONValue.object(lists(found.exact.map { [$0] } ?? []))
+        return .object([.init("exact", exact)] + lists(found.others))
+    }
+
+    private static func describe(_ entry: UserDirectory.Entry, as kind: Kind) -> JSONValue {
+        let (name, title) = (entry.name.text, entry.displayName)
+        return [
+            // Users choose their display names, so the label also has the unique name.
+            "label": .text(title.isEmpty || title == name ? name : "\(title) (\(name))"),
+            "value": ["shareType": .integer(kind.rawValue), "shareWith": .text(name)],
         ]
-        return .object(
-            [
-                .init("exact", .object(exact + others)), .init("users", []),
-                .init("groups", .array(teams.filter { $0 != text }.map { entry($0, .team) })),
-            ] + others)
     }
 }
 

@@ -1,0 +1,123 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// An email address with its ASCII letters in lower case, which is how addresses are compared.
+package struct EmailAddress: Hashable, Sendable, CustomStringConvertible {
+    package let text: String
+
+    /// Returns `nil` unless the text has the form `LOCAL@DOMAIN`, without spaces.
+    package init?(_ text: String) {
+        let parts = text.splitBytes(separator: "@", omittingEmptySubsequences: false)
+        guard parts.count == 2, !parts.contains(where: \.isEmpty),
+            text.utf8.count <= CatalogLimits.userLabelBytes,
+            text.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7f })
+        else { return nil }
+        let lower = text.utf8.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }
+        self.text = String(decoding: lower, as: UTF8.self)
+    }
+
+    /// The slot that holds the address's claim.
+    package var slot: Slot { Slot(hashing: self.text.utf8) }
+    package var description: String { self.text }
+
+    // `String` equality depends on Unicode tables, which may differ between replicas.
+    package static func == (a: Self, b: Self) -> Bool { a.text.utf8.elementsEqual(b.text.utf8) }
+}
+
+/// The user who last claimed each email address. A claim counts only while that user's row has the
+/// address as its `confirmedEmail`, so it is never deleted, only replaced.
+enum EmailClaimRows: SlotRowKind {
+    static let section: UInt8 = 45
+    static let firstByte: CatalogKeys.Kind? = .emailClaim
+
+    static func key(of address: EmailAddress) -> [UInt8] {
+        CatalogKeys.key(.emailClaim) {
+            $0.write(address.slot.rawValue)
+            $0.writeRaw(address.text.utf8)
+        }
+    }
+}
+
+/// Claims an email address for a user, unless its claim has changed since the caller read it.
+package struct ClaimEmail: Command {
+    package static let rules = CommandRules(
+        tag: 119, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
+
+    package let address: EmailAddress
+    package let user: UserName
+    /// The previous claimant, who no longer has the address.
+    package let previous: UserName?
+
+    package init(_ address: EmailAddress, for user: UserName, replacing previous: UserName?) {
+        self.address = address
+        self.user = user
+        self.previous = previous
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case emailClaimed = 119
+        case nameTaken = 49
+    }
+
+    package var slot: Slot? { self.address.slot }
+
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let claimant = try EmailClaimQuery(self.address).answer(from: entry.view).found
+        guard claimant == self.previous || claimant == self.user else { return .nameTaken }
+        entry.put(CatalogFamilies.rows, EmailClaimRows.key(of: self.address), self.user.encoded)
+        return .emailClaimed
+    }
+}
+
+/// Returns the user who last claimed an email address.
+package struct EmailClaimQuery: Query {
+    package static let rules = QueryRules(tag: 119, answerTag: 119, mayAnswerFromMemory: true)
+
+    package let address: EmailAddress
+    package init(_ address: EmailAddress) { self.address = address }
+
+    package var slot: Slot? { self.address.slot }
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UserName> {
+        try view.row(CatalogFamilies.rows, EmailClaimRows.key(of: self.address), as: UserName.self)
+            .map { .found($0) } ?? .absent
+    }
+}
+
+extension EmailAddress: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        let text = try reader.readString(field: "email", limit: CatalogLimits.userLabelBytes)
+        guard let address = Self(text), address.text == text else {
+            throw .invalid(field: "email", offset: at)
+        }
+        self = address
+    }
+}
+
+extension ClaimEmail: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.address)
+        writer.write(self.user)
+        writer.writeOptionalMessage(self.previous)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            try EmailAddress(from: &reader), for: try UserName(from: &reader),
+            replacing: try reader.readOptionalMessage())
+    }
+}
+
+extension EmailClaimQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.write(self.address) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try EmailAddress(from: &reader))
+    }
+}

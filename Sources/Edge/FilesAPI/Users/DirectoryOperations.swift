@@ -1,0 +1,69 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// The directory of users and teams, and the policy for all accounts.
+enum DirectoryOperations {
+    /// Suggests users and teams to share with.
+    static func search(_ request: FilesRequest) async throws(Refusal) {
+        guard let caller = request.signedIn else { throw .notSignedIn }
+        let text = request.parameter("q") ?? ""
+        guard text.utf8.count <= CatalogLimits.userLabelBytes else {
+            throw .invalid("q", "q can have at most \(CatalogLimits.userLabelBytes) bytes")
+        }
+        let found = try await request.users.directory.search(
+            text, by: caller, deadline: request.deadline)
+        let results = ((found.exact.map { [$0] } ?? []) + found.others).map { entry in
+            JSONValue.object([
+                Member("kind", .text(entry.isTeam ? "team" : "user")),
+                Member("name", .text(entry.name.text)),
+                Member("display_name", .text(entry.displayName)),
+                Member("email", .text(entry.email)),
+                Member("exact", .bool(entry.name == found.exact?.name)),
+            ])
+        }
+        await request.respond(.ok, .object([Member("results", .array(results))]))
+    }
+
+    static func getPolicy(_ request: FilesRequest) async throws(Refusal) {
+        try UserOperations.requireAdministrator(request)
+        let policy = try await mappingErrors { () throws(AccountError) in
+            try await request.accounts.policy(deadline: request.deadline)
+        }
+        await request.respond(
+            .ok,
+            .object([
+                Member("directory", .bool(policy.hasDirectory)),
+                Member("require_two_factor", .bool(policy.requiresTwoFactor)),
+            ]))
+    }
+
+    static func changePolicy(_ request: FilesRequest) async throws(Refusal) {
+        try UserOperations.requireAdministrator(request)
+        let document = try await request.document()
+        try document.allow(only: ["directory", "require_two_factor"])
+        let change = ChangeAccountPolicy(
+            hasDirectory: try document.choice("directory"),
+            requiresTwoFactor: try document.choice("require_two_factor"))
+        try await mappingErrors { () throws(AccountError) in
+            try await request.accounts.changePolicy(
+                change, by: request.credential, deadline: request.deadline)
+        }
+        request.users.directory.forgetPolicy()
+        if let session = request.signedIn?.session { request.users.forget(session.token) }
+        var noted: [AccountChange] = []
+        if let isOn = change.hasDirectory { noted.append(isOn ? .directoryOn : .directoryOff) }
+        if let isOn = change.requiresTwoFactor {
+            noted.append(isOn ? .twoFactorRequired : .twoFactorOptional)
+        }
+        if !noted.isEmpty {
+            request.audit(
+                .userChanged, name: AccountChange.text(noted, of: "all users"),
+                in: try request.user.drive)
+        }
+        await request.respond(.noContent)
+    }
+}

@@ -1,0 +1,159 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Finds users and teams by what someone has typed, and caches the account policy.
+///
+/// All methods throw 503 if metadata is unavailable.
+package final class UserDirectory: Sendable {
+    /// A user or team to share with.
+    package struct Entry: Sendable {
+        package let name: UserName
+        package let isTeam: Bool
+        package let displayName: String
+        /// The confirmed email address, or empty if there is none or the caller may not see it.
+        package fileprivate(set) var email = ""
+        /// The folded words of the names and the address.
+        fileprivate let words: [ArraySlice<UInt8>]
+
+        fileprivate init(_ user: User) {
+            self.name = user.name
+            self.isTeam = false
+            self.displayName = user.displayName
+            self.email = user.confirmedEmail == nil ? "" : user.email
+            self.words = UserDirectory.words(of: "\(user.name) \(user.displayName) \(self.email)")
+        }
+
+        fileprivate init(_ team: Team) {
+            self.name = team.name
+            self.isTeam = true
+            self.displayName = team.title
+            self.words = UserDirectory.words(of: "\(team.name) \(team.displayName)")
+        }
+    }
+
+    /// The account that a username or email address stands for.
+    struct Account {
+        /// For an unknown address, a name that nobody has. Sign-ins with it then take the same
+        /// steps, and meet the same limits, as those of an existing user.
+        let name: UserName
+        let user: User?
+    }
+
+    private enum Key { case all }
+
+    /// How long a change to the policy, or to the suggestions, may take to reach every edge.
+    private static let lifetime: Duration = .seconds(5)
+    /// How long sessions outlast an outage of the group that holds the policy.
+    private static let maxPolicyAge: Duration = .seconds(86_400)
+    private static let maxResults = 10
+    private static let maxWords = 8
+
+    private let environment: any Environment
+    private let cluster: ClusterClient
+    private let policies = TTLCache<Key, AccountPolicy, ClusterError>(
+        lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 2,
+        maxNegativeEntries: 0)
+    private let entries = TTLCache<Key, [Entry], ClusterError>(
+        lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 2,
+        maxNegativeEntries: 0)
+
+    init(environment: any Environment, cluster: ClusterClient) {
+        self.environment = environment
+        self.cluster = cluster
+    }
+
+    package func policy(deadline: Instant) async throws(Refusal) -> AccountPolicy {
+        do throws(ClusterError) {
+            return try await self.policies.valueOrStale(
+                .all, in: self.environment, deadline: deadline
+            ) { [cluster] (deadline) async throws(ClusterError) -> AccountPolicy? in
+                try await cluster.accountPolicy(deadline: deadline)
+            } ?? AccountPolicy()
+        } catch { throw Refusal(of: error) }
+    }
+
+    /// Evicts the policy from this edge's cache after it has changed.
+    package func forgetPolicy() { self.policies.forget(.all) }
+
+    /// Looks up a username or confirmed email address, ignoring case. Returns `nil` if the text
+    /// can be neither.
+    func account(_ login: String, deadline: Instant) async throws(Refusal) -> Account? {
+        guard let address = EmailAddress(login) else {
+            guard let name = UserName(login.lowercased()) else { return nil }
+            let user = try await self.find(UserQuery(name), deadline: deadline)
+            return Account(name: name, user: user)
+        }
+        let hash = SHA256.hash(Array(address.text.utf8))
+        guard let nobody = UserName(Hex.encode(hash.prefix(20))) else {
+            brokenInvariant("40 hexadecimal digits are a valid user name")
+        }
+        let name = try await self.find(EmailClaimQuery(address), deadline: deadline) ?? nobody
+        let user = try await self.find(UserQuery(name), deadline: deadline)
+        return user?.confirmedEmail == address
+            ? Account(name: name, user: user) : Account(name: nobody, user: nil)
+    }
+
+    /// Returns the user or team with exactly this name or address, followed by those with a word
+    /// that begins with each word of the text. Without the directory, the latter are only the
+    /// caller's own teams.
+    package func search(
+        _ text: String, by caller: SignedInUser, deadline: Instant
+    ) async throws(Refusal) -> (exact: Entry?, others: [Entry]) {
+        let policy = try await self.policy(deadline: deadline)
+        let seesAll = policy.hasDirectory || caller.actsAsAdministrator
+        var exact = try await self.entry(text, deadline: deadline)
+        if !seesAll, EmailAddress(text) == nil { exact?.email = "" }
+        let words = Self.words(of: text).prefix(Self.maxWords)
+        let teams = Set(caller.user.teams.map(\.team))
+        var others: [Entry] = []
+        for entry in try await self.allEntries(deadline: deadline)
+        where entry.name != exact?.name && (seesAll || teams.contains(entry.name)) {
+            guard others.count < Self.maxResults else { break }
+            let matches = words.allSatisfy { word in
+                entry.words.contains { $0.starts(with: word) }
+            }
+            if matches { others.append(entry) }
+        }
+        return (exact, others)
+    }
+
+    /// Bypasses the cache, so that a new user can be found at once.
+    private func entry(_ text: String, deadline: Instant) async throws(Refusal) -> Entry? {
+        guard let account = try await self.account(text, deadline: deadline) else { return nil }
+        if let user = account.user { return user.isDisabled ? nil : Entry(user) }
+        let team = try await self.find(TeamQuery(account.name), deadline: deadline)
+        return team.flatMap { $0.isRemoved ? nil : Entry($0) }
+    }
+
+    /// Returns all teams and enabled users, sorted by name.
+    private func allEntries(deadline: Instant) async throws(Refusal) -> [Entry] {
+        do throws(ClusterError) {
+            return try await self.entries.value(.all, in: self.environment, deadline: deadline) {
+                () async throws(ClusterError) -> [Entry]? in
+                let users = try await self.cluster.users(deadline: deadline).map(\.user)
+                let teams = try await self.cluster.teams(deadline: deadline)
+                let entries: [Entry] =
+                    users.filter { !$0.isDisabled }.map { Entry($0) }
+                    + teams.filter { !$0.isRemoved }.map { Entry($0) }
+                return entries.sorted { $0.name < $1.name }
+            } ?? []
+        } catch { throw Refusal(of: error) }
+    }
+
+    func find<Q: Query>(_ query: Q, deadline: Instant) async throws(Refusal) -> Q.Answer? {
+        do throws(ClusterError) {
+            return try await self.cluster.query(query, deadline: deadline).found
+        } catch { throw Refusal(of: error) }
+    }
+
+    /// Folds a text, and splits it at spaces and ASCII punctuation.
+    private static func words(of text: String) -> [ArraySlice<UInt8>] {
+        FoldedName.withoutAccents(text).split {
+            $0 < 0x80 && !(0x30...0x39).contains($0) && !(0x61...0x7a).contains($0)
+        }
+    }
+}
