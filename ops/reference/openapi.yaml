@@ -44,7 +44,7 @@ paths:
               type: object
               required: [username, password]
               properties:
-                username: {type: string, maxLength: 40}
+                username: {type: string, maxLength: 256, description: "The username or a confirmed email address, in any case"}
                 password: {type: string, maxLength: 200}
                 label: {type: string, maxLength: 256, nullable: true, description: A name for the device in the list of sessions}
                 code:
@@ -103,8 +103,13 @@ paths:
                 allOf:
                   - $ref: "#/components/schemas/User"
                   - type: object
-                    required: [drive]
+                    required: [drive, needs_two_factor]
                     properties:
+                      needs_two_factor:
+                        type: boolean
+                        description: >-
+                          Whether the user must set up two-factor authentication. Until then, other operations return
+                          403 with the type `two-factor-required`
                       drive:
                         nullable: true
                         description: Null if the session's scope doesn't cover the whole drive
@@ -121,7 +126,7 @@ paths:
               type: object
               properties:
                 display_name: {type: string, maxLength: 256, nullable: true, description: An empty string removes the display name}
-                email: {type: string, maxLength: 256, nullable: true}
+                email: {type: string, maxLength: 256, nullable: true, description: A new address is unconfirmed}
       responses:
         "200":
           description: The updated user
@@ -177,9 +182,10 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [enabled]
+                required: [enabled, required]
                 properties:
                   enabled: {type: boolean}
+                  required: {type: boolean, description: "If so, it can't be turned off"}
         default: {$ref: "#/components/responses/Problem"}
     post:
       summary: Generate a secret for an authenticator app (RFC 6238). It isn't active yet. Sensitive
@@ -304,7 +310,7 @@ paths:
                 administrator: {type: boolean, nullable: true}
                 may_create_buckets: {type: boolean, nullable: true}
                 display_name: {type: string, maxLength: 256, nullable: true}
-                email: {type: string, maxLength: 256, nullable: true}
+                email: {type: string, maxLength: 256, nullable: true, description: Counts as confirmed. It must be unique}
                 quota_bytes: {type: integer, minimum: 0, nullable: true}
       responses:
         "201":
@@ -331,7 +337,16 @@ paths:
                 properties:
                   users:
                     type: array
-                    items: {$ref: "#/components/schemas/User"}
+                    items:
+                      allOf:
+                        - $ref: "#/components/schemas/User"
+                        - type: object
+                          required: [two_factor, used_bytes, quota_bytes, last_sign_in_at]
+                          properties:
+                            two_factor: {type: boolean}
+                            used_bytes: {$ref: "#/components/schemas/Size"}
+                            quota_bytes: {nullable: true, allOf: [{$ref: "#/components/schemas/Size"}]}
+                            last_sign_in_at: {type: string, format: date-time, nullable: true}
         default: {$ref: "#/components/responses/Problem"}
   /v1/users/{name}:
     parameters:
@@ -349,7 +364,7 @@ paths:
                 may_create_buckets: {type: boolean, nullable: true}
                 disabled: {type: boolean, nullable: true, description: Suspends all credentials and links of the user}
                 display_name: {type: string, maxLength: 256, nullable: true}
-                email: {type: string, maxLength: 256, nullable: true}
+                email: {type: string, maxLength: 256, nullable: true, description: Counts as confirmed. It must be unique}
                 quota_bytes: {type: integer, minimum: 0, nullable: true, description: Null for no limit}
       responses:
         "204": {description: The user is updated}
@@ -364,6 +379,61 @@ paths:
           description: The new owner of the user's drive, or `nobody` to delete it
       responses:
         "204": {description: The user is removed. The username can't be reused}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/users/{name}/two-factor:
+    delete:
+      summary: Reset a user's two-factor authentication. Administrators only. Sensitive
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: "It is off, and the user's audit log says who reset it"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/directory:
+    get:
+      summary: Find users and teams to share with
+      description: >-
+        Each word of `q` must begin a word of a name or a confirmed email address, ignoring case and accents. If the
+        directory is turned off, only the caller's teams match that way, and others only by their whole name or address.
+      parameters:
+        - {name: q, in: query, schema: {type: string, maxLength: 256}}
+      responses:
+        "200":
+          description: The exact match, if any, and up to ten others, which may be five seconds out of date
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [results]
+                properties:
+                  results:
+                    type: array
+                    items:
+                      type: object
+                      required: [kind, name, display_name, email, exact]
+                      properties:
+                        kind: {type: string, enum: [user, team]}
+                        name: {type: string}
+                        display_name: {type: string, description: May be empty}
+                        email: {type: string, description: May be empty}
+                        exact: {type: boolean}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/policy:
+    get:
+      summary: Get the rules for all accounts. Administrators only
+      responses:
+        "200":
+          description: The policy
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Policy"}}
+        default: {$ref: "#/components/responses/Problem"}
+    patch:
+      summary: Change the rules for all accounts. Administrators only. Sensitive
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/Policy"}}
+      responses:
+        "204": {description: The policy is changed. All edges follow it within seconds}
         default: {$ref: "#/components/responses/Problem"}
   /v1/users/{name}/invitation:
     post:
@@ -393,7 +463,17 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     post:
       summary: Create a team and a drive of the same name. Administrators only
-      requestBody: {$ref: "#/components/requestBodies/NewDrive"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              properties:
+                name: {type: string, maxLength: 40}
+                display_name: {type: string, maxLength: 256, nullable: true}
+                quota_bytes: {type: integer, minimum: 0, nullable: true}
       responses:
         "201": {$ref: "#/components/responses/Name"}
         default: {$ref: "#/components/responses/Problem"}
@@ -407,6 +487,20 @@ paths:
           description: The team
           content:
             application/json: {schema: {$ref: "#/components/schemas/Team"}}
+        default: {$ref: "#/components/responses/Problem"}
+    patch:
+      summary: Change a team's display name. Team managers and administrators only
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [display_name]
+              properties:
+                display_name: {type: string, maxLength: 256}
+      responses:
+        "204": {description: The display name is changed}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Permanently remove a team. Administrators only. Sensitive
@@ -431,7 +525,7 @@ paths:
           application/json:
             schema:
               type: object
-              required: [role]
+              description: The default role is `editor`
               properties:
                 role: {$ref: "#/components/schemas/Role"}
       responses:
@@ -2392,11 +2486,17 @@ components:
       properties:
         role: {type: string, nullable: true, enum: [uploader, viewer, editor, manager]}
         folder: {type: string, nullable: true, description: "The ID of the only folder that the session can access, or null for all"}
+    Policy:
+      type: object
+      properties:
+        directory: {type: boolean, description: Whether users may search for other users and teams}
+        require_two_factor: {type: boolean}
     Team:
       type: object
-      required: [name, created_at, members]
+      required: [name, display_name, created_at, members]
       properties:
         name: {type: string}
+        display_name: {type: string, description: "The name, if none is set"}
         created_at: {type: string, format: date-time}
         members:
           type: array
@@ -2470,6 +2570,7 @@ components:
         username: {type: string}
         display_name: {type: string}
         email: {type: string}
+        email_confirmed: {type: boolean, description: Whether the address signs the user in}
         administrator: {type: boolean}
         disabled: {type: boolean}
         may_create_buckets: {type: boolean, description: Administrators can always create buckets}

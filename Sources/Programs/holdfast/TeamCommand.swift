@@ -149,7 +149,9 @@ struct TeamCommand {
             self.isJSON
             ? teams.map {
                 JSONLine.text(
-                    Line(team: $0.name, displayName: $0.displayName, created: $0.created, members: $0.members.count))
+                    Line(
+                        team: $0.name, displayName: $0.displayName, created: $0.created,
+                        members: $0.members.count))
             }.joined()
             : ListedRows.text(
                 teams.map { team in

@@ -40,7 +40,10 @@ struct UserCommand {
         verbs: UserCommand.verbs,
         parser: OptionParser(
             flags: ["administrator", "adopt", "json", "yes"],
-            values: ["dir", "password-file", "quota", "heir", "display-name", "email", "directory", "require-two-factor"],
+            values: [
+                "dir", "password-file", "quota", "heir", "display-name", "email", "directory",
+                "require-two-factor",
+            ],
             operands: 1...2, operandName: UserCommand.verbs.joined(separator: "|") + " NAME"),
         run: { options, environment async throws(CommandError) in
             try await UserCommand(options).run(in: environment)
@@ -89,7 +92,8 @@ struct UserCommand {
         self.verb = try Self.verb(name, options)
     }
 
-    private static func verb(_ name: String, _ options: ParsedOptions) throws(CommandError) -> Verb {
+    private static func verb(_ name: String, _ options: ParsedOptions) throws(CommandError) -> Verb
+    {
         if ["list", "policy"].contains(name), options.operands.count > 1 {
             throw .usage("user \(name) takes no arguments")
         }
@@ -140,7 +144,8 @@ struct UserCommand {
         }
     }
 
-    private static func isOn(_ name: String, _ options: ParsedOptions) throws(CommandError) -> Bool? {
+    private static func isOn(_ name: String, _ options: ParsedOptions) throws(CommandError) -> Bool?
+    {
         guard let text = options.value(name) else { return nil }
         guard text == "on" || text == "off" else {
             throw .usage("--\(name): invalid value '\(text)': expected on or off")

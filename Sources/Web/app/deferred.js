@@ -23,4 +23,6 @@ export {TeamsView} from "./views/teams.js";
 
 export {TrashView} from "./views/trash.js";
 
+export {twoFactorSetupPage} from "./views/two-factor-setup.js";
+
 export {UsersView} from "./views/users.js";

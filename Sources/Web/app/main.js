@@ -5,6 +5,7 @@ import {onReauthenticationRequired, sessionEvents} from "./api/client.js";
 import {reloadPage} from "./api/edges.js";
 import {clearPrefetched} from "./api/prefetch.js";
 import {currentUser, onUserChanged} from "./api/session.js";
+import {loadDeferred} from "./core/deferred.js";
 import {button, element} from "./core/dom.js";
 import {currentRoute} from "./core/route.js";
 import {clearCachedUser, mayBeSignedIn, cachedUser} from "./core/storage.js";
@@ -34,7 +35,7 @@ async function start() {
 /** Applies the differences between the cached profile and the current one. */
 function refresh(user, cached) {
     const isSame = user.username === cached.username && user.administrator === cached.administrator
-        && user.drive.id === cached.drive.id;
+        && user.drive.id === cached.drive.id && !user.needs_two_factor === !cached.needs_two_factor;
     if (isSame) shell?.showUsage(user.drive);
     else reloadPage();
 }
@@ -50,6 +51,9 @@ function showInvitation() {
 }
 
 async function showShell(user) {
+    if (user.needs_two_factor) {
+        return root.replaceChildren((await loadDeferred()).twoFactorSetupPage(restart));
+    }
     const isSame = suspended?.username === user.username;
     if (!isSame) suspended?.stop();
     shell = new Shell(user, isSame ? suspended : null);
@@ -65,6 +69,12 @@ async function showSignIn() {
     const view = new SignInView(user => showShell(user).catch(showFailure));
     root.replaceChildren(view.element);
     view.focus();
+}
+
+/** Shows the page that fits the session, after its permissions have changed. Uploads resume afterwards. */
+function restart() {
+    closeShell();
+    currentUser().then(user => user ? showShell(user) : showSignIn()).catch(showFailure);
 }
 
 function closeShell() {
@@ -93,6 +103,7 @@ function showFailure(error) {
 }
 
 sessionEvents.addEventListener("signed-out", () => { if (shell) showSignIn().catch(showFailure); });
+sessionEvents.addEventListener("two-factor-required", () => { if (shell) restart(); });
 onReauthenticationRequired(confirmPassword);
 onUserChanged(username => switchUser(username).catch(showFailure));
 // The invitation view is outside the shell, so entering or leaving it reloads the app.

@@ -62,7 +62,8 @@ import Testing
         try APIClient.run(hasAllSlots: true) { ada, ben in
             try await ada.expect(201, "POST users", Self.anna)
             try await ada.expect(201, "POST teams", ["name": "crew", "display_name": "Film Crew"])
-            try await ada.expect(201, "POST teams", ["name": "board", "display_name": "Film Board"])
+            try await ada.expect(
+                201, "POST teams", ["name": "board", "display_name": "Film Board"])
             try await ada.expect(204, "PUT teams/crew/members/ben", [:])
             try await ada.expect(200, "PATCH me", ["email": "secret@example.org"])
             try await ben.eventually { try await ben.drives().contains("crew editor") }

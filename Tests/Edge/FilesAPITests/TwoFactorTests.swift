@@ -30,7 +30,8 @@ import Testing
 
     @Test func `a proposed secret takes effect only with a valid code`() throws {
         try APIClient.run { _, ben in
-            expectEqual(try await ben.get("me/two-factor").json, ["enabled": false, "required": false])
+            expectEqual(
+                try await ben.get("me/two-factor").json, ["enabled": false, "required": false])
             let proposal = try await ben.expect(201, "POST me/two-factor")
             let (secret, url) = (proposal.string("secret"), proposal.string("url"))
             expectTrue(url.hasPrefix("otpauth://totp/") && url.contains("secret=\(secret)"), url)

@@ -37,8 +37,18 @@ def test_the_owner_of_an_access_key_becomes_a_user_only_by_adoption(cluster):
 
 def test_list_shows_profiles(cluster, user):
     user.send("PATCH", "me", {"display_name": "Ada Lovelace", "email": "ada@example.org"})
-    lines = [line.split() for line in cluster.admin("user", "list").splitlines()]
-    assert [user.name, "Ada", "Lovelace", "ada@example.org"] in lines
+    lines = {line.split()[0]: line.split() for line in cluster.admin("user", "list").splitlines()}
+    assert lines[user.name][-4:] == ["Ada", "Lovelace", "ada@example.org", "(unconfirmed)"]
+
+
+def test_an_email_address_from_the_operator_signs_in(cluster):
+    name = unique("anna.schmidt")
+    password = cluster.admin("user", "add", name, "--email", f"{name}@example.org")
+    expect_sign_in(cluster, 201, f"{name}@example.org".upper(), password)
+    assert "already has" in cluster.admin("user", "edit", "admin", "--email", f"{name}@example.org", fails=True)
+    cluster.admin("user", "reset-two-factor", name)
+    assert cluster.admin("user", "policy", "--directory", "on").split() == [
+        "directory", "on", "require-two-factor", "off"]
 
 
 def test_disable_suspends_sign_in_and_access_keys_until_enable(cluster, user):

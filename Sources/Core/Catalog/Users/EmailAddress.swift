@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// An email address with its ASCII letters in lower case, which is how addresses are compared.
+/// An email address in ASCII lower case, which is how addresses are compared.
 package struct EmailAddress: Hashable, Sendable, CustomStringConvertible {
     package let text: String
 

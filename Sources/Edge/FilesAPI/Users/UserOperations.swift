@@ -21,7 +21,8 @@ enum UserOperations {
             guard case .refused = error else { throw Refusal(of: error) }
         }
         let setup = Member("needs_two_factor", .bool(signedIn.needsTwoFactor))
-        await request.respond(.ok, .object(self.members(of: user) + [setup, Member("drive", drive)]))
+        await request.respond(
+            .ok, .object(self.members(of: user) + [setup, Member("drive", drive)]))
     }
 
     /// Changes the user's display name and email address.

@@ -1,6 +1,6 @@
 // Dialogs that change or confirm the user's password.
 
-import {changePassword, isTwoFactorEnabled, reauthenticate} from "../api/session.js";
+import {changePassword, reauthenticate, twoFactorStatus} from "../api/session.js";
 import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {newPassword, newPasswordFields} from "../components/new-password.js";
@@ -38,7 +38,7 @@ export async function showPasswordDialog({username}, {needsCode}) {
  * @returns false if the user cancels
  */
 export async function confirmPassword() {
-    const needsCode = await isTwoFactorEnabled();
+    const {enabled: needsCode} = await twoFactorStatus();
     const isConfirmed = await showFormDialog({
         title: "Confirm your password", action: "Confirm",
         content: [

@@ -5,19 +5,21 @@ import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {toast} from "../components/toasts.js";
 
-/** Also used when an administrator invites a user. */
-export function profileFields({display_name: name = "", email = ""} = {}) {
+/** Also used when an administrator invites or edits a user. */
+export function profileFields({display_name: name = "", email = ""}, emailHint) {
     return [
         field("Name", "display_name", {maxlength: 60, value: name, hint: "Optional"}),
-        field("Email", "email", {type: "email", maxlength: 60, value: email,
-            hint: "Optional"}),
+        field("Email", "email", {type: "email", maxlength: 60, value: email, hint: emailHint}),
     ];
 }
 
 /** @returns whether it was changed */
 export async function showProfileDialog(user) {
     const changed = await showFormDialog({
-        title: "Edit profile", action: "Save", content: profileFields(user),
+        title: "Edit profile", action: "Save",
+        content: profileFields(user, user.email_confirmed
+            ? "You can sign in with this address. An administrator has to confirm a new one"
+            : "Optional. Once an administrator confirms it, you can sign in with it"),
         save: ({display_name: name, email}) => updateProfile({display_name: name.trim(), email: email.trim()}),
     });
     if (changed) toast("Profile updated");

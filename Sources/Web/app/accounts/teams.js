@@ -1,55 +1,63 @@
 // Dialogs for administering teams. Each resolves when it is finished or cancelled.
 
 import {drivesOf} from "../api/cluster.js";
-import {createDrive, createTeam, removeMember, removeTeam, setMember, teams} from "../api/teams.js";
+import {createDrive, createTeam, removeMember, removeTeam, renameTeam, setMember, teams} from "../api/teams.js";
 import {showFormDialog, openDialog} from "../components/dialog.js";
 import {field, createForm} from "../components/form.js";
 import {RoleList} from "../components/role-list.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import {roles} from "../core/roles.js";
-import {bytesOf, commandHint, describeUsage, heirField, quotaField, setQuota} from "./users.js";
-
-const nameRules = {required: true, minlength: 3, maxlength: 40, pattern: "[a-z0-9\\-]+",
-    autocapitalize: "none", spellcheck: "false"};
+import {bytesOf, commandHint, describeUsage, heirField, nameHint, nameRules, quotaField, setQuota} from "./users.js";
 
 /** @returns the new team's name, or null */
 export function create() {
     return showFormDialog({
         title: "New team", action: "Create",
         content: [
-            field("Name", "name",
-                {...nameRules, hint: "3–40 characters: a–z, 0–9 and hyphens. Also names the team’s drive"}),
+            field("Name", "name", {...nameRules, hint: `${nameHint}. Also names the team’s drive`}),
+            titleField(),
             quotaField(),
             commandHint("holdfast team create NAME"),
         ],
-        save: async ({name, quota}) => {
-            await createTeam({name, quota_bytes: bytesOf(quota)});
+        save: async ({name, title, quota}) => {
+            await createTeam({name, display_name: title.trim(), quota_bytes: bytesOf(quota)});
             return name;
         },
     });
 }
 
-/** @param users the users who can be added */
-export async function changeMembers(team, users) {
+function titleField(value = "") {
+    return field("Display name", "title", {maxlength: 60, value, hint: "Optional, such as Sales & Marketing"});
+}
+
+export function rename(team) {
+    return showFormDialog({
+        title: `Rename ${team.display_name}`, action: "Save", content: titleField(team.display_name),
+        save: ({title}) => renameTeam(team, title.trim()),
+    });
+}
+
+export async function changeMembers(team) {
     const load = async () => {
         try {
             const {members} = (await teams()).find(({name}) => name === team.name);
-            list.show(members.map(({username, role}) => ({name: username, role})));
+            list.show(members.map(({username: name, display_name: title, role}) =>
+                ({name, role, title: title || name, detail: title && name})));
         } catch (error) {
             showError(error, "Couldn’t load members");
         }
     };
     const list = new RoleList({
-        label: "Username", action: "Add", roles, load,
+        label: "User", action: "Add", roles, defaultRole: "editor", teams: false, load,
         removeLabel: name => `Remove ${name} from the team`,
         set: (name, role) => setMember(team, name, role),
         remove: name => removeMember(team, name),
     });
-    list.suggest(users.map(({username: name, display_name: displayName}) => ({name, displayName})));
     const hint = element("p", {class: "hint"},
         "Roles apply to the team’s drives and to items shared with the team.");
-    const opened = openDialog({title: `Members of ${team.name}`, kind: "sharing", content: [list.element, hint]});
+    const opened = openDialog(
+        {title: `Members of ${team.display_name}`, kind: "sharing", content: [list.element, hint]});
     list.focus();
     await load();
     await opened.finished;

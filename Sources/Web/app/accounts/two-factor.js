@@ -1,6 +1,6 @@
 // The account card for two-factor authentication.
 
-import {startTwoFactorSetup, isTwoFactorEnabled, disableTwoFactor, enableTwoFactor} from "../api/session.js";
+import {startTwoFactorSetup, twoFactorStatus, disableTwoFactor, enableTwoFactor} from "../api/session.js";
 import {copyField} from "../components/copy-field.js";
 import {showConfirmDialog, showFormDialog, openDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
@@ -18,33 +18,20 @@ export class TwoFactorCard {
     isOn = false;
 
     async load() {
-        this.isOn = await isTwoFactorEnabled();
+        const {enabled, required} = await twoFactorStatus();
+        this.isOn = enabled;
         const text = this.isOn ? "On. Signing in requires your password and an authentication code."
             : "Off. Turn it on to require a code from an authenticator app when you sign in.";
         this.element.replaceChildren(
             element("div", {class: "card-head"}, element("h2", {}, "Two-factor authentication"),
-                this.isOn ? button("Turn off", () => this.#turnOff()) : button("Turn on", () => this.#turnOn())),
-            element("p", {class: "hint"}, text));
+                !enabled ? button("Turn on", () => this.#turnOn())
+                    : required ? button("Set up again", () => this.#turnOn())
+                        : button("Turn off", () => this.#turnOff())),
+            element("p", {class: "hint"}, text, required && " Your administrator requires it."));
     }
 
     async #turnOn() {
-        try {
-            const {secret, url} = await startTwoFactorSetup();
-            const codes = await showFormDialog({
-                title: "Turn on two-factor authentication", action: "Turn on",
-                content: [
-                    element("p", {}, "Scan this QR code with an authenticator app, such as Google Authenticator."),
-                    await qrCode(url, "QR code with the setup key below"),
-                    copyField("Setup key", secret),
-                    codeField("Enter the 6-digit code from the app"),
-                ],
-                save: values => enableTwoFactor({secret, code: values.code.trim()}),
-            });
-            if (codes) await showRecoveryCodes(codes);
-            await this.load();
-        } catch (error) {
-            showError(error, "Couldn’t turn on two-factor authentication");
-        }
+        if (await setUpTwoFactor()) await this.load();
     }
 
     async #turnOff() {
@@ -61,6 +48,28 @@ export class TwoFactorCard {
         } catch (error) {
             showError(error, "Couldn’t turn off two-factor authentication");
         }
+    }
+}
+
+/** @returns whether it was turned on */
+export async function setUpTwoFactor() {
+    try {
+        const {secret, url} = await startTwoFactorSetup();
+        const codes = await showFormDialog({
+            title: "Turn on two-factor authentication", action: "Turn on",
+            content: [
+                element("p", {}, "Scan this QR code with an authenticator app, such as Google Authenticator."),
+                await qrCode(url, "QR code with the setup key below"),
+                copyField("Setup key", secret),
+                codeField("Enter the 6-digit code from the app"),
+            ],
+            save: values => enableTwoFactor({secret, code: values.code.trim()}),
+        });
+        if (codes) await showRecoveryCodes(codes);
+        return codes !== null;
+    } catch (error) {
+        showError(error, "Couldn’t turn on two-factor authentication");
+        return false;
     }
 }
 

@@ -1,7 +1,8 @@
 // Dialogs for administering users. Each resolves when it is finished or cancelled.
 
-import {addUser, updateUser, invite, removeUser} from "../api/accounts.js";
-import {drivesOf, setQuota as limitDrive} from "../api/cluster.js";
+import {accountPolicy, addUser, invite, removeUser, resetTwoFactor as reset, updatePolicy, updateUser}
+    from "../api/accounts.js";
+import {setQuota as limitDrive} from "../api/cluster.js";
 import {edgeURL} from "../api/edges.js";
 import {copyField} from "../components/copy-field.js";
 import {showConfirmDialog, showFormDialog, openDialog} from "../components/dialog.js";
@@ -15,6 +16,11 @@ const bytesPerGB = 1_000_000_000;
 export const quotaField = (value = "") => field("Storage quota (GB)", "quota",
     {type: "number", min: 0, max: 9_000_000, step: "any", value, hint: "Leave empty for unlimited storage"});
 
+export const nameRules = {required: true, minlength: 3, maxlength: 40, pattern: "[a-z0-9.\\-]+",
+    autocapitalize: "none", spellcheck: "false"};
+export const nameHint = "3–40 characters: a–z, 0–9, dots and hyphens";
+const emailHint = "Optional. They can sign in with this address, and others can find them by it";
+
 /** Shows the CLI equivalent of a form. */
 export function commandHint(...commands) {
     return element("p", {class: "hint commands"}, "From the command line:",
@@ -26,10 +32,8 @@ export async function add() {
     const created = await showFormDialog({
         title: "Invite a user", action: "Invite",
         content: [
-            field("Username", "username", {required: true, minlength: 3, maxlength: 40,
-                pattern: "[a-z0-9\\-]+", autocapitalize: "none", spellcheck: "false",
-                hint: "3–40 characters: a–z, 0–9 and hyphens. Can’t be changed later"}),
-            ...profileFields(),
+            field("Username", "username", {...nameRules, hint: `${nameHint}. Can’t be changed later`}),
+            ...profileFields({}, emailHint),
             quotaField(),
             checkbox("Administrator", "administrator"),
             commandHint("holdfast user add NAME", "holdfast user invite NAME"),
@@ -44,6 +48,52 @@ export async function add() {
     });
     if (created) await showInvitation(created, created.invitation);
     return created?.username ?? null;
+}
+
+export function edit(user) {
+    const isUnconfirmed = user.email && !user.email_confirmed;
+    return showFormDialog({
+        title: `Edit ${user.username}`, action: "Save",
+        content: profileFields(user, isUnconfirmed ? "Not confirmed yet. Saving confirms that it is theirs" : emailHint),
+        save: ({display_name: name, email}) => updateUser(user, {display_name: name.trim(), email: email.trim()}),
+    });
+}
+
+export async function resetTwoFactor(user) {
+    const choice = await showConfirmDialog(`Reset two-factor authentication for ${user.username}?`,
+        element("p", {}, "They can sign in with only their password, and set it up again. "
+            + "Make sure that the request really came from them. The reset appears in their activity log."), [
+            {text: "Cancel", outcome: null},
+            {text: "Reset", outcome: "reset", kind: "primary danger"},
+        ]);
+    if (choice !== "reset") return;
+    try {
+        await reset(user);
+        toast(`Reset two-factor authentication for ${user.username}`);
+    } catch (error) {
+        showError(error, `Couldn’t reset two-factor authentication for ${user.username}`);
+    }
+}
+
+/** Edits the rules for all accounts. */
+export async function changePolicy() {
+    const policy = await accountPolicy().catch(error => showError(error, "Couldn’t load the settings"));
+    if (!policy) return;
+    const setting = (label, name, hint) =>
+        element("div", {class: "field"}, checkbox(label, name, policy[name]), element("small", {}, hint));
+    await showFormDialog({
+        title: "Settings for all users", action: "Save",
+        content: [
+            setting("Suggest users and teams when sharing", "directory",
+                "Without suggestions, users have to enter a whole username or email address."),
+            setting("Require two-factor authentication", "require_two_factor",
+                "Users without it, including you, have to set it up before they continue. "
+                + "Connected devices, app passwords and access keys keep working."),
+            commandHint("holdfast user policy"),
+        ],
+        save: values => updatePolicy(
+            {directory: "directory" in values, require_two_factor: "require_two_factor" in values}),
+    });
 }
 
 export async function resetPassword(user) {
@@ -89,16 +139,6 @@ export async function setQuota({name, quota_bytes: quota}) {
             return true;
         },
     });
-}
-
-/** Prompts for the quota of a user's own drive. */
-export async function setQuotaOf({username}) {
-    try {
-        const drive = (await drivesOf(username)).find(({name}) => name === username);
-        await setQuota(drive);
-    } catch (error) {
-        showError(error, "Couldn’t load the quota");
-    }
 }
 
 export function describeUsage({file_bytes: used, quota_bytes: quota}) {

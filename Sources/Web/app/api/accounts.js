@@ -25,6 +25,24 @@ export function removeUser({username}, heir) {
     return send("DELETE", `users/${username}`, {query: {heir}});
 }
 
+export function resetTwoFactor({username}) {
+    return send("DELETE", `users/${username}/two-factor`);
+}
+
+/** @returns the users and teams that match a name or an email address */
+export function searchDirectory(text, signal) {
+    return send("GET", "directory", {query: {q: text}, signal}).then(response => response.results);
+}
+
+/** @returns `{directory, require_two_factor}` */
+export function accountPolicy() {
+    return send("GET", "policy");
+}
+
+export function updatePolicy(changes) {
+    return send("PATCH", "policy", {body: changes});
+}
+
 export function accessKeys() {
     return send("GET", "access-keys").then(response => response.access_keys);
 }

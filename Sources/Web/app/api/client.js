@@ -25,7 +25,7 @@ export class Problem extends Error {
 
 export const networkErrorMessage = "Couldn’t reach the server. Try again in a moment";
 
-/** Dispatches `signed-out` when the session is no longer valid. */
+/** Dispatches `signed-out` when the session is no longer valid, and `two-factor-required` when it is limited. */
 export const sessionEvents = new EventTarget();
 
 let reauthenticate = async () => false;
@@ -116,6 +116,7 @@ export function problem(status, json, retryAfter = null) {
     const found = new Problem(status, json?.detail ? json : fallback, Number(retryAfter) || null);
     // An incorrect password is also a 401, but leaves the session valid.
     if (found.kind === "not-signed-in") sessionEvents.dispatchEvent(new Event("signed-out"));
+    if (found.kind === "two-factor-required") sessionEvents.dispatchEvent(new Event(found.kind));
     return found;
 }
 

@@ -42,8 +42,9 @@ export function reauthenticate(password, code = null) {
     return send("POST", "me/reauthenticate", {body: {password, code}});
 }
 
-export function isTwoFactorEnabled() {
-    return send("GET", "me/two-factor").then(response => response.enabled);
+/** @returns `{enabled, required}` */
+export function twoFactorStatus() {
+    return send("GET", "me/two-factor");
 }
 
 /** @returns `{secret, url}`, with the URL for the QR code */

@@ -7,9 +7,13 @@ export function teams() {
     return send("GET", "teams").then(response => response.teams);
 }
 
-/** @param team `{name, quota_bytes}` */
+/** @param team `{name, display_name, quota_bytes}` */
 export function createTeam(team) {
     return send("POST", "teams", {body: team});
+}
+
+export function renameTeam({name}, title) {
+    return send("PATCH", `teams/${name}`, {body: {display_name: title}});
 }
 
 export function createDrive({name: team}, name) {

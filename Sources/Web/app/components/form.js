@@ -19,8 +19,8 @@ export function labelled(label, control) {
     return element("div", {class: "field"}, element("label", {}, label, control));
 }
 
-export function checkbox(label, name) {
-    return element("label", {class: "check"}, element("input", {type: "checkbox", name}), label);
+export function checkbox(label, name, checked = false) {
+    return element("label", {class: "check"}, element("input", {type: "checkbox", name, checked}), label);
 }
 
 /** @param options `{key, title}` */

@@ -2,7 +2,8 @@
 
 import {element, icon, iconButton} from "../core/dom.js";
 import {titleOfRole} from "../core/roles.js";
-import {field, labelled, createForm, select} from "./form.js";
+import {recipientPicker} from "../sharing/recipient-picker.js";
+import {labelled, createForm, select} from "./form.js";
 import {toast, showError} from "./toasts.js";
 
 export class RoleList {
@@ -10,35 +11,27 @@ export class RoleList {
     #options;
     #form;
     #list = element("ul", {class: "plain-list"});
-    #suggestions = element("datalist", {id: "known-names"});
+    #picker;
 
     /**
      * Options: the field's `label` and the form's `action`; the available `roles`; `set(name, role)`; `remove(name)`;
-     * `load()`, which must call `show`; and `removeLabel(name)`.
+     * `load()`, which must call `show`; and `removeLabel(name)`. Optional: `defaultRole`, and the picker's `teams` and
+     * `exclude`.
      */
     constructor(options) {
         this.#options = options;
-        const {label, action, roles} = options;
+        const {label, action, roles, defaultRole = roles[0].key, teams, exclude} = options;
+        this.#picker = recipientPicker({label, name: "username", teams, exclude});
         this.#form = createForm({
-            content: [
-                field(label, "username", {required: true, maxlength: 40, autocapitalize: "none",
-                    spellcheck: "false", list: this.#suggestions.id}),
-                labelled("Role", select(roles, roles[0].key, {name: "role"})),
-            ],
-            action, send: ({username, role}) => this.#add(username.trim().toLowerCase(), role),
+            content: [this.#picker.element, labelled("Role", select(roles, defaultRole, {name: "role"}))],
+            action, send: ({role}) => this.#add(role),
         });
         this.#form.classList.add("inline-form");
-        this.element = element("section", {}, this.#form, this.#suggestions, this.#list);
+        this.element = element("section", {}, this.#form, this.#list);
     }
 
     focus() {
-        this.#form.elements.username.focus();
-    }
-
-    /** @param entries `{name, displayName}`; browsers match both and insert the name */
-    suggest(entries) {
-        this.#suggestions.replaceChildren(...entries.map(({name, displayName}) =>
-            element("option", {value: name, label: displayName || null})));
+        this.#picker.input.focus();
     }
 
     /** @param entries `{name, role, title, detail, isTeam, isFixed, tag}` */
@@ -46,8 +39,10 @@ export class RoleList {
         this.#list.replaceChildren(...entries.map(entry => this.#createRow(entry)));
     }
 
-    async #add(name, role) {
-        await this.#options.set(name, role);
+    async #add(role) {
+        const recipient = await this.#picker.resolve();
+        if (!recipient) throw new Error(`Couldn’t find “${this.#picker.input.value.trim()}”`);
+        await this.#options.set(recipient.name, role);
         this.#form.reset();
         this.focus();
         await this.#options.load();

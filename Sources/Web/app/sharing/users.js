@@ -17,7 +17,7 @@ export class UsersSection {
         this.#file = file;
         this.#user = user;
         this.#list = new RoleList({
-            label: "User or team", action: "Share", roles: rolesFor(file),
+            label: "User or team", action: "Share", roles: rolesFor(file), exclude: ({name}) => name === user.username,
             removeLabel: name => `Stop sharing with ${name}`,
             set: (name, role) => grant(file, name, role),
             remove: async name => {
@@ -45,7 +45,6 @@ export class UsersSection {
             const displayNames = new Map([...grants, ...candidates, this.#user]
                 .map(({username, display_name: displayName}) => [username, displayName]));
             const teamNames = known.map(({name}) => name);
-            this.#suggest(teamNames, candidates, displayNames);
             const owner = {name: this.#file.owner, tag: "Owner"};
             this.#list.show([owner, ...grants.map(given => this.#describe(given))].map(entry => ({
                 ...entry, title: this.#titleOf(entry.name, displayNames.get(entry.name)),
@@ -54,13 +53,6 @@ export class UsersSection {
         } catch (error) {
             showError(error, "Couldn’t load sharing settings");
         }
-    }
-
-    /** Administrators get all users as suggestions, and others the members of their teams. */
-    #suggest(teamNames, users, displayNames) {
-        const names = new Set([...teamNames, ...users.map(({username}) => username)]);
-        names.delete(this.#user.username);
-        this.#list.suggest([...names].map(name => ({name, displayName: displayNames.get(name)})));
     }
 
     #titleOf(name, displayName) {

@@ -7,7 +7,7 @@ import {element, icon} from "../core/dom.js";
 export class SignInView {
     element;
     #username = element("input", {name: "username", type: "text", autocomplete: "username", required: true,
-        autocapitalize: "none", spellcheck: "false", maxlength: 40});
+        autocapitalize: "none", spellcheck: "false", maxlength: 256});
     #password = element("input", {name: "password", type: "password", autocomplete: "current-password",
         required: true, maxlength: 200});
     #code = element("input", {name: "code", type: "text", autocomplete: "one-time-code", maxlength: 64,
@@ -33,7 +33,7 @@ export class SignInView {
 
     #createForm() {
         return element("form", {onsubmit: event => this.#send(event)},
-            element("label", {}, "Username", this.#username),
+            element("label", {}, "Username or email", this.#username),
             element("label", {}, "Password", this.#password),
             this.#codeField, this.#problem, this.#submit);
     }

@@ -22,7 +22,8 @@ export class TeamsView {
             label: "Teams",
             columns: [
                 {key: "name", title: "Name", cell: team => element("div", {class: "names"},
-                    element("span", {}, team.name), element("small", {}, describe(team)))},
+                    element("span", {}, team.display_name), element("small", {}, describe(team)))},
+                {key: "place", title: "Drive", cell: team => element("span", {}, team.name)},
                 {key: "users", title: "Members", cell: team => element("span", {title: describe(team)},
                     describe(team))},
                 {key: "modified", title: "Created", cell: team => format.date(team.created_at)},
@@ -55,7 +56,9 @@ export class TeamsView {
     #menuItems(team) {
         return [
             {text: "Members", icon: "user-plus", command: `holdfast team add ${team.name} USER`,
-                run: () => this.#run(actions.changeMembers(team, this.#users))},
+                run: () => this.#run(actions.changeMembers(team))},
+            {text: "Rename", icon: "rename", command: `holdfast team rename ${team.name} TEXT`,
+                run: () => this.#run(actions.rename(team))},
             {text: "Drives and quotas", icon: "space", command: `holdfast team drive ${team.name} NAME`,
                 run: () => this.#run(actions.changeDrives(team))},
             null,
@@ -66,5 +69,5 @@ export class TeamsView {
 }
 
 function describe({members}) {
-    return members.map(({username}) => username).join(", ") || "No members yet";
+    return members.map(({username, display_name: name}) => name || username).join(", ") || "No members yet";
 }

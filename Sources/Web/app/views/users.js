@@ -24,23 +24,26 @@ export class UsersView {
         this.#grid = new Grid({
             label: "Users",
             columns: [
-                {key: "name", title: "Username", cell: user => element("div", {class: "names"},
-                    element("span", {}, user.username), element("small", {},
-                        [user.display_name, describe(user)].filter(Boolean).join(" · ")))},
-                {key: "place", title: "Name", cell: user => element("span", {}, user.display_name)},
-                {key: "email", title: "Email", cell: user => element("span", {}, user.email)},
-                {key: "user", title: "Role", cell: user => describe(user)},
-                {key: "modified", title: "Created", cell: user => format.date(user.created_at)},
+                {key: "name", title: "User", cell: user => element("div", {class: "names"},
+                    element("span", {}, user.display_name ? `${user.display_name} (${user.username})` : user.username),
+                    element("small", {}, [describe(user), usage(user), lastSignIn(user)].join(" · ")))},
+                {key: "email", title: "Email", cell: user => element("span", {},
+                    user.email + (user.email && !user.email_confirmed ? " (unconfirmed)" : ""))},
+                {key: "user", title: "Role", cell: describe},
+                {key: "two-factor", title: "Two-factor", cell: user => user.two_factor ? "On" : "Off"},
+                {key: "usage", title: "Storage", cell: usage},
+                {key: "sign-in", title: "Last sign-in", cell: lastSignIn},
             ],
             preview: () => icon("user"),
             onMenu: ([user], place) => openMenu(this.#menuItems(user), place),
         });
         const add = button("Invite", () => this.#add(), {icon: "user-plus", kind: "primary"});
+        const settings = button("Settings", () => this.#run(actions.changePolicy()));
         this.element = element("div", {class: "view users"},
             element("header", {class: "top"},
                 tabs("users"),
                 element("div", {class: "tools"},
-                    element("label", {class: "search"}, icon("search"), this.#field), add)),
+                    element("label", {class: "search"}, icon("search"), this.#field), settings, add)),
             this.#grid.element);
     }
 
@@ -81,10 +84,15 @@ export class UsersView {
         const change = (text, name, changes, outcome, command, question) =>
             ({text, icon: name, command, run: () => this.#run(actions.change(user, changes, outcome, question))});
         return [
+            {text: "Edit profile", icon: "rename", command: `holdfast user edit ${username} --email ADDRESS`,
+                run: () => this.#run(actions.edit(user))},
             {text: "Set quota", icon: "space", command: `holdfast user quota ${username} --quota BYTES`,
-                run: () => this.#run(actions.setQuotaOf(user))},
+                run: () => this.#run(actions.setQuota(user))},
             isOther && {text: "Reset password", icon: "key", command: `holdfast user invite ${username}`,
                 run: () => this.#run(actions.resetPassword(user))},
+            isOther && user.two_factor && {text: "Reset two-factor", icon: "key",
+                command: `holdfast user reset-two-factor ${username}`,
+                run: () => this.#run(actions.resetTwoFactor(user))},
             isOther && (administrator
                 ? change("Remove admin role", "user", {administrator: false},
                     "is no longer an administrator", `holdfast user demote ${username}`,
@@ -112,6 +120,14 @@ export class UsersView {
                 run: () => this.#run(actions.remove(user, others))},
         ].filter(entry => entry !== false);
     }
+}
+
+function usage({used_bytes: used, quota_bytes: quota}) {
+    return format.size(used) + (quota === null ? "" : ` of ${format.size(quota)}`);
+}
+
+function lastSignIn({last_sign_in_at: time}) {
+    return time ? format.date(time) : "–";
 }
 
 function describe({administrator, disabled}) {

@@ -1,0 +1,103 @@
+// A field that suggests users and teams (the WAI-ARIA combobox pattern).
+
+import {searchDirectory} from "../api/accounts.js";
+import {element, icon, setAttributes} from "../core/dom.js";
+
+const typingPauseMilliseconds = 120;
+let lastNumber = 0;
+
+/**
+ * @param options `teams`: whether to offer teams; `exclude(entry)`: whether to leave an entry out of the suggestions
+ * @returns `{element, input, resolve, clear}`. `resolve()` returns the directory entry for the field's text, or null
+ */
+export function recipientPicker({label, name = "recipient", teams = true, exclude = () => false}) {
+    const id = `recipients-${lastNumber += 1}`;
+    let entries = [];
+    let active = -1;
+    let search = null;
+    const list = element("ul", {id, class: "suggestions", role: "listbox", "aria-label": "Suggestions", hidden: true,
+        // Keeps the focus in the field.
+        onmousedown: event => event.preventDefault()});
+    const input = element("input", {
+        name, type: "text", role: "combobox", required: true, maxlength: 256, autocomplete: "off",
+        autocapitalize: "none", spellcheck: "false", placeholder: "Name or email", "aria-autocomplete": "list",
+        "aria-controls": id, "aria-expanded": "false", oninput: suggest, onkeydown: onKey, onblur: close,
+    });
+    const find = async (text, signal) =>
+        (await searchDirectory(text, signal)).filter(entry => teams || entry.kind === "user");
+
+    function suggest() {
+        search?.abort();
+        const {signal} = search = new AbortController();
+        // Enter must not choose a suggestion for earlier text.
+        activate(-1);
+        setTimeout(async () => {
+            if (signal.aborted) return;
+            // The field works without suggestions, and `resolve` reports errors.
+            const found = await find(input.value.trim(), signal).catch(() => []);
+            if (!signal.aborted) show(found.filter(entry => !exclude(entry)));
+        }, typingPauseMilliseconds);
+    }
+
+    function show(found) {
+        entries = found;
+        list.replaceChildren(...entries.map((entry, index) =>
+            element("li", {id: `${id}-${index}`, role: "option", onclick: () => choose(entry)}, describe(entry))));
+        list.hidden = entries.length === 0;
+        input.setAttribute("aria-expanded", !list.hidden);
+        // The list is fixed, because a dialog would clip it.
+        const {left, bottom, width} = input.getBoundingClientRect();
+        Object.assign(list.style, {left: `${left}px`, top: `${bottom + 4}px`, width: `${width}px`,
+            maxHeight: `${Math.max(innerHeight - bottom - 16, 96)}px`});
+        activate(entries.length > 0 && !entries[0].exact ? 0 : -1);
+    }
+
+    function activate(index) {
+        active = index;
+        [...list.children].forEach((option, place) => option.setAttribute("aria-selected", place === index));
+        setAttributes(input, {"aria-activedescendant": list.children[index]?.id});
+        list.children[index]?.scrollIntoView({block: "nearest"});
+    }
+
+    function choose(entry) {
+        input.value = entry.name;
+        close();
+    }
+
+    function close() {
+        search?.abort();
+        show([]);
+    }
+
+    function onKey(event) {
+        if (event.isComposing) return;
+        if (event.key === "ArrowDown" && list.hidden) suggest();
+        else if (list.hidden) return;
+        else if (event.key === "ArrowDown") activate((active + 1) % entries.length);
+        else if (event.key === "ArrowUp") activate((active <= 0 ? entries.length : active) - 1);
+        else if (event.key === "Enter" && active >= 0) choose(entries[active]);
+        else if (event.key === "Escape") close();
+        else return;
+        event.preventDefault();
+    }
+
+    return {
+        element: element("div", {class: "field"}, element("label", {}, label, input), list),
+        input,
+        async resolve() {
+            close();
+            return (await find(input.value.trim())).find(entry => entry.exact) ?? null;
+        },
+        clear() {
+            input.value = "";
+            close();
+        },
+    };
+}
+
+/** Always shows the unique name, because users choose their own display names. */
+function describe({kind, name, display_name: title, email}) {
+    const details = [kind === "team" && "Team", title && title !== name && name, email].filter(Boolean);
+    return [icon(kind === "team" ? "users" : "user"), element("div", {class: "names"},
+        element("span", {}, title || name), element("small", {}, details.join(" · ")))];
+}
