@@ -22,8 +22,8 @@ def test_responses_conform_to_the_description(own_cluster, tmp_path, phases):
     result = subprocess.run(
         [SCHEMATHESIS, "run", ROOT / "ops/reference/openapi.yaml", "--url", ada.at(1).url,
          "--header", f"Authorization: Bearer {ada.token}", "--phases", phases,
-         # This would sign the test out.
-         "--exclude-path", "/v1/sessions/{id}",
+         # These would sign the test out, or require two-factor authentication of it.
+         "--exclude-path", "/v1/sessions/{id}", "--exclude-name", "PATCH /v1/policy",
          # The description can't say which files exist.
          "--exclude-checks", "positive_data_acceptance,ignored_auth",
          "--continue-on-failure", "--no-color", "--seed", "1"],
