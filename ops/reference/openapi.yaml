@@ -1230,7 +1230,7 @@ paths:
               type: object
               required: [username, role]
               properties:
-                username: {type: string, maxLength: 40, description: The name of a user or team}
+                username: {type: string, maxLength: 256, description: "The name of a user or team, or a confirmed email address"}
                 role: {$ref: "#/components/schemas/Role"}
                 expires_at:
                   type: string

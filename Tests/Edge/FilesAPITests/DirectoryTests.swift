@@ -80,6 +80,10 @@ import Testing
             expectEqual(try await Self.find("anna@example.org", by: ben), ["anna.schmidt"])
             try await ben.get("directory?q=anna.schmidt").list("results")[0].has(["email": ""])
             expectEqual(try await Self.find("schm", by: ada), ["anna.schmidt"])
+            let file = try await ben.create("ben/a")
+            try await ben.grant("viewer", on: file, to: "anna@example.org")
+            try await ben.get("files/\(file)/grants").has(["grants": [["username": "anna.schmidt"]]]
+            )
 
             try await ada.expect(204, "PATCH users/anna.schmidt", ["disabled": true])
             expectEqual(try await Self.find("anna.schmidt", by: ben), [])

@@ -13,7 +13,7 @@ from support.cluster import totp, unique, wait_for
 def test_signing_out_removes_file_names_from_the_browser(user, visit):
     # Requests that overlap the sign-out get a 401.
     ada = visit(f"{user.url}/ui/", allow=["status of 401"])
-    expect(ada.field("Username")).to_be_visible()
+    expect(ada.field("Username or email")).to_be_visible()
     ada.expect_accessible()
     ada.sign_in(user)
     ada.open("Account")
@@ -22,7 +22,7 @@ def test_signing_out_removes_file_names_from_the_browser(user, visit):
     ada.expect_accessible()
     ada.page.evaluate("""localStorage.setItem("holdfast.uploads", '{"7": "secret.txt"}')""")
     ada.press("Sign out")
-    expect(ada.field("Username")).to_be_visible()
+    expect(ada.field("Username or email")).to_be_visible()
     assert "secret.txt" not in ada.page.evaluate("JSON.stringify(localStorage)")
 
 
@@ -100,9 +100,11 @@ def test_an_administrator_creates_a_team_adds_a_member_and_deletes_it(user, admi
     admin.field("Name").fill(team)
     admin.press("Create")
     admin.menu_item(team, "Members").click()
-    expect(admin.page.locator(f'datalist option[value="{user.name}"]')).to_have_attribute("label", "🦊 Bob Hopper")
-    admin.field("Username").fill(user.name)
-    admin.page.get_by_role("combobox", name="Role", exact=True).select_option("Can edit")
+    admin.field("User").fill(user.name[:-1])
+    expect(admin.page.get_by_role("option", name=user.name)).to_contain_text("🦊 Bob Hopper")
+    admin.expect_accessible()
+    admin.key("Enter")
+    expect(admin.field("User")).to_have_value(user.name)
     admin.press("Add")
     expect(admin.field(f"Role for {user.name}")).to_have_value("editor")
     admin.expect_accessible()
@@ -113,6 +115,24 @@ def test_an_administrator_creates_a_team_adds_a_member_and_deletes_it(user, admi
     admin.press("Delete")
     expect(admin.text(f"Deleted the team {team}")).to_be_visible()
     expect(admin.page.get_by_role("gridcell", name=team)).to_have_count(0)
+
+
+@pytest.mark.long
+def test_requiring_two_factor_authentication_leads_to_its_setup(own_cluster, sign_in):
+    user = own_cluster.add_user("--administrator")
+    admin = sign_in(user, allow=["status of 403", "WebSocket"])
+    admin.open("Admin")
+    admin.press("Settings")
+    admin.field("Require two-factor authentication").check()
+    admin.expect_accessible()
+    admin.press("Save")
+    expect(admin.heading("Protect your account")).to_be_visible()
+    admin.page.reload()
+    admin.press("Set up two-factor authentication")
+    admin.field("Authentication code").fill(totp(admin.page.get_by_role("textbox", name="Setup key").input_value()))
+    admin.press_in_dialog("Turn on")
+    admin.press("I’ve saved them")
+    expect(admin.page.get_by_role("row", name=user.name).get_by_role("gridcell", name="On", exact=True)).to_be_visible()
 
 
 def test_the_cluster_view_says_how_many_nodes_can_fail(own_cluster, sign_in):

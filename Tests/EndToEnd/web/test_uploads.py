@@ -165,7 +165,7 @@ def test_uploads_survive_an_expired_session_and_a_new_tab_offers_the_rest(user, 
     ada.page.evaluate("""fetch("/v1/sessions/current", {method: "DELETE", headers: {"X-Requested-With": "test"}})""")
     # Not a click: the web app may have noticed already.
     ada.page.evaluate("location.hash = '#/recent'")
-    expect(ada.field("Username")).to_be_visible()
+    expect(ada.field("Username or email")).to_be_visible()
     ada.page.evaluate("location.hash = '#/files'")
     permits.extend(range(5))
     ada.sign_in(user)

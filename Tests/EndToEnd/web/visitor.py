@@ -114,7 +114,7 @@ class Visitor:
         return self.page.get_by_role("menuitem", name=name)
 
     def submit_password(self, user):
-        self.field("Username").fill(user.name)
+        self.field("Username or email").fill(user.name)
         self.field("Password").fill(user.password)
         self.press("Sign in")
 

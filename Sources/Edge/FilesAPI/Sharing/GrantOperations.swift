@@ -50,7 +50,7 @@ enum GrantOperations {
         let file = try request.file
         let document = try await request.document()
         try document.allow(only: ["username", "role", "expires_at"])
-        let recipient = try document.user("username")
+        let recipient = try await DirectoryOperations.recipient(in: document, request)
         guard let role = try document.role("role") else {
             throw .invalid("role", "role is missing")
         }

@@ -28,6 +28,20 @@ enum DirectoryOperations {
         await request.respond(.ok, .object([Member("results", .array(results))]))
     }
 
+    /// Returns the user or team that a body's `username` names, which may be an email address.
+    static func recipient(
+        in document: JSONBody, _ request: FilesRequest
+    ) async throws(Refusal) -> UserName {
+        guard let address = EmailAddress(try document.requiredText("username")) else {
+            return try document.user("username")
+        }
+        let user = try await request.users.directory.user(with: address, deadline: request.deadline)
+        guard let user else {
+            throw Refusal(.notFound, code: "no-such-user", "No user has the address \(address)")
+        }
+        return user
+    }
+
     static func getPolicy(_ request: FilesRequest) async throws(Refusal) {
         try UserOperations.requireAdministrator(request)
         let policy = try await mappingErrors { () throws(AccountError) in

@@ -49,6 +49,7 @@ package final class UserDirectory: Sendable {
     private static let lifetime: Duration = .seconds(5)
     /// How long sessions outlast an outage of the group that holds the policy.
     private static let maxPolicyAge: Duration = .seconds(86_400)
+    private static let listingTimeout: Duration = .seconds(3)
     private static let maxResults = 10
     private static let maxWords = 8
 
@@ -97,6 +98,13 @@ package final class UserDirectory: Sendable {
             ? Account(name: name, user: user) : Account(name: nobody, user: nil)
     }
 
+    /// Returns the user who has a confirmed email address, if any.
+    package func user(
+        with address: EmailAddress, deadline: Instant
+    ) async throws(Refusal) -> UserName? {
+        try await self.account(address.text, deadline: deadline)?.user?.name
+    }
+
     /// Returns the user or team with exactly this name or address, followed by those with a word
     /// that begins with each word of the text. Without the directory, the latter are only the
     /// caller's own teams.
@@ -110,7 +118,7 @@ package final class UserDirectory: Sendable {
         let words = Self.words(of: text).prefix(Self.maxWords)
         let teams = Set(caller.user.teams.map(\.team))
         var others: [Entry] = []
-        for entry in try await self.allEntries(deadline: deadline)
+        for entry in await self.allEntries(deadline: deadline)
         where entry.name != exact?.name && (seesAll || teams.contains(entry.name)) {
             guard others.count < Self.maxResults else { break }
             let matches = words.allSatisfy { word in
@@ -129,8 +137,10 @@ package final class UserDirectory: Sendable {
         return team.flatMap { $0.isRemoved ? nil : Entry($0) }
     }
 
-    /// Returns all teams and enabled users, sorted by name.
-    private func allEntries(deadline: Instant) async throws(Refusal) -> [Entry] {
+    /// Returns all teams and enabled users, sorted by name. Returns none while any group is
+    /// unavailable, so that sharing by a whole name still works.
+    private func allEntries(deadline: Instant) async -> [Entry] {
+        let deadline = min(deadline, self.environment.now + Self.listingTimeout)
         do throws(ClusterError) {
             return try await self.entries.value(.all, in: self.environment, deadline: deadline) {
                 () async throws(ClusterError) -> [Entry]? in
@@ -141,7 +151,7 @@ package final class UserDirectory: Sendable {
                     + teams.filter { !$0.isRemoved }.map { Entry($0) }
                 return entries.sorted { $0.name < $1.name }
             } ?? []
-        } catch { throw Refusal(of: error) }
+        } catch { return [] }
     }
 
     func find<Q: Query>(_ query: Q, deadline: Instant) async throws(Refusal) -> Q.Answer? {
