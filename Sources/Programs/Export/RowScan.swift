@@ -54,10 +54,12 @@ package struct RowScan<Row: WireMessage>: Sendable {
     /// are unknown, so this is a binary search of the key space, one bit at a time.
     private func readableKey(after start: [UInt8]) -> [UInt8]? {
         var last = [UInt8](repeating: 0, count: Self.probeBytes)
+        // Padded, so that the result is after `start` even if that is a prefix of a probe.
+        let floor = start + last
         for bit in 0..<Self.probeBytes * 8 {
             var probe = last
             probe[bit / 8] |= 0x80 >> (bit % 8)
-            if !start.lexicographicallyPrecedes(probe) || !self.isReadable(probe) { last = probe }
+            if !floor.lexicographicallyPrecedes(probe) || !self.isReadable(probe) { last = probe }
         }
         return KeyRange.successor(ofPrefix: last)
     }

@@ -34,9 +34,16 @@ class Operator:
         section = (ROOT / "ops/guide/recover.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
         commands = re.findall(r"^ {4,}(\S.*)$", section, re.MULTILINE)
         assert commands
-        return "".join(self.serve(line) if line.startswith("holdfast server") else
-                       wait_for(line, lambda: self.run(line, None), seconds=60) if line.startswith("holdfast status")
-                       else self.run(line, status) for line in commands)
+        output = ""
+        for line in commands:
+            if line.startswith("holdfast server"):
+                self.serve(line)
+            elif line.startswith(("holdfast status", "holdfast put")):
+                # Copies take a while, and a new team member's access a second.
+                output += wait_for(line, lambda: self.run(line, None), seconds=60)
+            else:
+                output += self.run(line, status)
+        return output
 
     def run(self, line, status=0):
         """Returns a command's output. If `status` is None, the command may fail, and then returns nothing."""
@@ -55,7 +62,6 @@ class Operator:
         self.stack.callback(process.kill)
         directory = "$NEW" if "$NEW" in line else "$IDENTITY"
         wait_for("the node is healthy", lambda: self.run(f'holdfast status --dir "{directory}"', None), seconds=60)
-        return ""
 
     def exported(self):
         return {str(path.relative_to(self.export)): path.read_bytes() for path in self.export.rglob("*") if path.is_file()}
@@ -74,6 +80,7 @@ def operator(tmp_path):
         cluster = stack.enter_context(Cluster(tmp_path / "old", nodes=nodes))
         ada = cluster.sign_in("ada", cluster.admin("user", "add", "ada", "--administrator"))
         ada.send("POST", "teams", {"name": "crew"}, status=201)
+        ada.send("PUT", "teams/crew/members/ada", {"role": "editor"}, status=None)
         wait_for("ada has the team's drive", lambda: "id" in ada.send("GET", "files?path=crew", status=None))
         for path, content in FILES.items():
             ada.send("PUT", f"content/{path.removeprefix('drives/')}?parents=true", content, status=201)
@@ -133,8 +140,9 @@ def flip_bit(directory, suffix, text):
 
 def test_a_flipped_bit_in_the_only_log_costs_only_later_changes(operator):
     operator, ada = operator(nodes=1)
-    for name in ("hit-by-the-flip", "later"):
-        ada.send("PUT", f"content/ada/{name}", os.urandom(40_000), status=201)
+    # These are stored in the log itself, and fill more than the block that RocksDB drops.
+    for name in ("hit-by-the-flip", *range(20)):
+        ada.send("PUT", f"content/ada/{name}", os.urandom(4000), status=201)
     operator.cluster.kill(1)
     flip_bit(operator.data / "meta/raft", ".log", b"hit-by-the-flip")
     assert "holdfast export" in operator.run('holdfast server --data "$DATA" --identity "$IDENTITY"', status=1)
@@ -145,6 +153,7 @@ def test_a_flipped_bit_in_the_only_log_costs_only_later_changes(operator):
     assert operator.exported() == FILES
 
 
+@pytest.mark.long
 def test_a_flipped_bit_in_an_applied_entry_costs_nothing(operator):
     operator, _ = operator(nodes=1)
     operator.cluster.kill(1, signal.SIGTERM)
@@ -155,6 +164,7 @@ def test_a_flipped_bit_in_an_applied_entry_costs_nothing(operator):
     assert operator.exported() == FILES
 
 
+@pytest.mark.long
 def test_a_node_gets_back_its_chunks_and_its_master_key(operator):
     operator, ada = operator(nodes=3)
     operator.cluster.kill(1)
@@ -175,6 +185,7 @@ def test_a_node_gets_back_its_chunks_and_its_master_key(operator):
     assert operator.exported() == FILES
 
 
+@pytest.mark.long
 def test_a_backup_is_restored_and_exported(operator):
     operator, ada = operator(nodes=1)
     operator.cluster.admin("backup", "create", "--to", operator.env["BACKUP"])

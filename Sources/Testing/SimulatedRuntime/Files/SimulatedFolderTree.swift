@@ -160,6 +160,7 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
     /// Renames an entry. With `replacesFile`, a file replaces another, as when an editor saves.
     package func rename(_ from: [UInt8], to: [UInt8], replacesFile: Bool) throws(FileError) {
         try self.begin(.nameChange, "rename", from)
+        try self.validate(to, "rename")
         let source = try self.place(from)
         var target = try self.place(to)
         guard let entry = source.entry else { throw .notFound(path: self.shown(from)) }
@@ -254,6 +255,10 @@ extension SimulatedFolderTree {
         if !self.fileSystem.isExternal, self.fileSystem.isAlive { self.disk.beforeFolderCall() }
         try self.fileSystem.begin(operation, call, self.rootPath)
         if self.isClosed { throw .system(call: call, path: self.shown(path), errno: 9) }  // EBADF
+        try self.validate(path, call)
+    }
+
+    private func validate(_ path: [UInt8], _ call: String) throws(FileError) {
         guard !path.isEmpty else { return }
         for name in path.split(separator: Self.slash, omittingEmptySubsequences: false) {
             guard name.count > 2 || name.contains(where: { $0 != UInt8(ascii: ".") }),
