@@ -30,14 +30,15 @@ class Machine:
     """Boots a Debian root directory with systemd on entry. Its only network is its own loopback."""
 
     def __init__(self, root):
-        self.root = root
-        self.cgroup = "/sys/fs/cgroup/" + unique("holdfast-test")
+        self.root, self.name = root, unique("holdfast-test")
+        self.cgroup = f"/sys/fs/cgroup/{self.name}"
 
     def __enter__(self):
         self.process = subprocess.Popen(
             [*WITH_CGROUP2, "sh", "-ec", f'mkdir {self.cgroup}; echo $$ >{self.cgroup}/cgroup.procs; exec "$@"', "-",
              "systemd-nspawn", "--quiet", "--boot", "--directory", self.root, "--register=no", "--keep-unit",
-             "--private-network", "--console=passive", "--link-journal=no"], stdin=subprocess.DEVNULL)
+             "--machine", self.name, "--private-network", "--console=read-only", "--link-journal=no"],
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
         try:
             wait_for("systemd runs", lambda: child_of(self.process).isdigit() and pathlib.Path(
                 f"/proc/{child_of(self.process)}/root/run/systemd/private").exists(), seconds=60)
