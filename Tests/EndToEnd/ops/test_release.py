@@ -166,14 +166,14 @@ def test_five_containers_form_one_cluster_that_tolerates_two_failures(bundle, tm
                                  "--connect-to", f"::{compose.addresses['proxy']}:")
 
         def tolerates_two():
-            status = compose.attempt("node1", "holdfast", "status")
-            return status.returncode == 0 and re.search(r"tolerates (the loss of )?(any )?(2|two)", status.stdout)
+            status = compose.attempt("node1", "holdfast", "status", "--json")
+            return status.returncode == 0 and json.loads(status.stdout).get("toleratedLosses") == 2
 
         compose.up()
         wait_for("five nodes vote", tolerates_two, seconds=180)
         admin = sign_in()
         admin.upload_image()
-        assert b'"172.29.94.1"' in admin.send("sessions"), "the nodes see the client's address"
+        assert b'"172.29.94.1"' in admin.send("audit"), "the nodes see the client's address"
 
         compose.stop(*compose.processes)
         compose.up()
