@@ -90,17 +90,21 @@ def back_up(cluster):
     cluster.admin("backup", "create", "--to", cluster.directory / "backups")
 
 
-def restart(cluster, *nodes, options=(), clock=None):
-    """Restarts nodes with more options, or with a wall clock that is off by an offset such as `+8d`."""
+def restart(cluster, *nodes):
     for node in nodes:
         cluster.kill(node)
-    cluster.node_options = options
+    cluster.start(*nodes, wait=False)
+
+
+@contextlib.contextmanager
+def shifted_clock(directory, seconds):
+    """Moves the wall clock of the processes that are started in the block."""
+    library = directory / "shifted-clock.so"
+    subprocess.run(["clang", "-shared", "-fPIC", f"-DOFFSET={seconds}", "-o", library,
+                    ROOT / "Tests/EndToEnd/ops/shifted-clock.c"], check=True, timeout=60)
     with pytest.MonkeyPatch.context() as patch:
-        if clock:
-            patch.setenv("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1")
-            patch.setenv("FAKETIME", clock)
-            patch.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
-        cluster.start(*nodes, wait=False)
+        patch.setenv("LD_PRELOAD", str(library))
+        yield
 
 
 def corrupt_chunk(cluster, *nodes):
@@ -139,7 +143,8 @@ class Outages:
         restart(self.cluster, 1, 2)
 
     def nearly_full(self):
-        restart(self.cluster, 3, options=("--reserve-mib", "1048576"))
+        self.cluster.node_options = ("--reserve-mib", "1048576")
+        restart(self.cluster, 3)
 
     def copies_missing(self):
         self.cluster.kill(3)
@@ -159,20 +164,23 @@ class Outages:
         self.cluster.start(1, wait=False)
 
     def clock_skew(self):
-        restart(self.cluster, 3, clock="+2")
+        with shifted_clock(self.cluster.directory, 2):
+            restart(self.cluster, 3)
 
     def certificate_expiring(self):
-        subprocess.run(
-            ["faketime", "-f", "-85d", "openssl", "req", "-x509", "-days", "90", "-subj", "/CN=files.example.org",
-             "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-keyout", "server.key",
-             "-out", "server.pem"], cwd=self.cluster.directory / "node-1/identity", check=True, timeout=60)
+        with shifted_clock(self.cluster.directory, -85 * 86_400):
+            subprocess.run(
+                ["openssl", "req", "-x509", "-days", "90", "-subj", "/CN=files.example.org", "-newkey", "ec",
+                 "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-keyout", "server.key", "-out", "server.pem"],
+                cwd=self.cluster.directory / "node-1/identity", check=True, timeout=60)
 
     def scrub_errors(self):
         corrupt_chunk(self.cluster, 1)
 
     def backup_too_old(self):
         back_up(self.cluster)
-        restart(self.cluster, 1, 2, 3, clock="+8d")
+        with shifted_clock(self.cluster.directory, 8 * 86_400):
+            restart(self.cluster, 1, 2, 3)
 
     def all_targets_down(self):
         for node in self.cluster.nodes:
