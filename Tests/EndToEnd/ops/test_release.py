@@ -12,6 +12,8 @@ import pytest
 from support.cluster import PIXEL, PROGRAM, ROOT, wait_for
 from support.containers import Compose, Machine, run
 
+RETRY = ["--retry", "30", "--retry-delay", "1", "--retry-all-errors"]
+
 
 def test_the_changelog_and_compose_files_name_the_version():
     version = re.fullmatch(r"holdfast (\S+) \(commit [0-9a-f]{12}\)\n", run(PROGRAM, "--version"))[1]
@@ -45,7 +47,7 @@ def machine(dist, tmp_path):
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n127.0.1.1 files\n")
     with Machine(root) as booted:
         yield booted
-        print(booted.shell("journalctl --unit holdfast --lines 40"))
+        print(booted.shell("journalctl --identifier holdfast --lines 40"))
     shutil.rmtree(root)
 
 
@@ -68,8 +70,7 @@ class Administrator:
         self.curl = [*host.in_network, "curl", "-fsS", "--noproxy", "*", "--cacert", identity / "ca.pem", *options]
         self.url = url
         login = {"username": "admin", "password": (identity / "admin-password").read_text().strip()}
-        session = json.loads(self.send("sessions", "--retry", "30", "--retry-delay", "1", "--retry-all-errors",
-                                       "--json", json.dumps(login)))
+        session = json.loads(self.send("sessions", *RETRY, "--json", json.dumps(login)))
         self.curl += ["--oauth2-bearer", session["token"]]
 
     def send(self, path, *options, body=b""):
@@ -135,7 +136,8 @@ def test_the_package_joins_a_cluster_if_it_is_installed_with_a_token(machine):
         apt-get satisfy --yes "$(dpkg-deb --field /holdfast.deb Depends)"
         systemd-run /first/usr/bin/holdfast server --data /first/data \\
             --peer-listen 8201 --https-listen 8401 --http-listen 8001 --admin-listen 8101""")
-    command = wait_for("a token", lambda: machine.shell("/first/usr/bin/holdfast node add --dir /first/data || true"))
+    run(*machine.in_network, "curl", "-fsS", *RETRY, "--noproxy", "*", "http://127.0.0.1:8101/readyz")
+    command = machine.shell("/first/usr/bin/holdfast node add --dir /first/data")
     output = machine.shell(f"HOLDFAST_JOIN={command.split()[-1]} apt-get install --yes /holdfast.deb")
     assert "password" not in output
     assert machine.shell("stat --format %a /etc/default/holdfast") == "600\n"
@@ -170,7 +172,7 @@ def test_five_containers_form_one_cluster_that_tolerates_two_failures(bundle, tm
             return status.returncode == 0 and json.loads(status.stdout).get("toleratedLosses") == 2
 
         compose.up()
-        wait_for("five nodes vote", tolerates_two, seconds=180)
+        wait_for("five nodes vote", tolerates_two, seconds=60)
         admin = sign_in()
         admin.upload_image()
         assert b'"172.29.94.1"' in admin.send("audit"), "the nodes see the client's address"

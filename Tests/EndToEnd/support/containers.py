@@ -62,7 +62,7 @@ class Machine:
 
 
 class Compose:
-    """Runs the services of a Compose file with crun, on a bridge, with their names in /etc/hosts.
+    """Runs the services of a Compose file with crun, on a bridge, with their names in DNS.
 
     `bundle` is our image as unpacked by umoci. This machine's HAProxy stands in for the proxy's image.
     """
@@ -89,8 +89,13 @@ class Compose:
                     "peer", "eth0", "netns", namespace)
                 run("ip", "-n", namespace, "address", "add", address + "/24", "dev", "eth0")
                 run("ip", "-n", namespace, "link", "set", "eth0", "up")
-            (self.directory / "hosts").write_text(
-                "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in self.addresses.items()))
+            (self.directory / "resolv.conf").write_text("nameserver 172.29.94.1\n")
+            dns = stack.enter_context(subprocess.Popen(
+                [*self.in_network, "/usr/sbin/dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--pid-file",
+                 "--no-resolv", "--no-hosts", "--local=//",
+                 *(f"--host-record={name},{address}" for name, address in self.addresses.items())]))
+            stack.callback(dns.terminate)
+            wait_for("dnsmasq listens", lambda: run(*self.in_network, "ss", "--no-header", "-uln"))
             stack.callback(lambda: self.stop(*self.processes))
             self.cleanup = stack.pop_all()
         return self
@@ -121,8 +126,11 @@ class Compose:
 
     def attempt(self, name, *command):
         """Like `docker compose exec`. Returns the process, whatever its status."""
-        return subprocess.run(
-            [*self.crun, "exec", name, *command], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+        home = self.directory / name
+        process = json.loads((home / "config.json").read_text())["process"] | {"args": command}
+        (home / "exec.json").write_text(json.dumps(process))
+        return subprocess.run([*self.crun, "exec", "--process", home / "exec.json", name],
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
 
     def is_healthy(self, name):
         assert self.processes[name].poll() is None, f"{name} exited"
@@ -135,7 +143,8 @@ class Compose:
     def proxy_command(self):
         configuration = self.services["proxy"]["volumes"][0].split(":")[0]
         return ["ip", "netns", "exec", f"{self.project}-proxy", "sh", "-ec",
-                f"mount --bind {self.directory}/hosts /etc/hosts; exec /usr/sbin/haproxy -db -f {configuration}"]
+                f"mount --bind {self.directory}/resolv.conf /etc/resolv.conf; "
+                f"exec /usr/sbin/haproxy -db -f {configuration}"]
 
     def container_command(self, name):
         service, root = self.services[name], self.bundle / "rootfs"
@@ -148,7 +157,8 @@ class Compose:
         process["env"] += [f"{key}={value}" for key, value in service.get("environment", {}).items()]
         network = next(namespace for namespace in spec["linux"]["namespaces"] if namespace["type"] == "network")
         network["path"] = f"/run/netns/{self.project}-{service.get('network_mode', name).removeprefix('service:')}"
-        spec["mounts"].append({"source": str(self.directory / "hosts"), "destination": "/etc/hosts", "options": ["bind"]})
+        spec["mounts"].append(
+            {"source": str(self.directory / "resolv.conf"), "destination": "/etc/resolv.conf", "options": ["bind"]})
         for volume, destination, mode in (text.split(":") for text in service["volumes"]):
             source = self.directory / f"volume-{volume}"
             if not source.exists():
