@@ -58,23 +58,6 @@ package struct SetBackupLease: Command {
     }
 }
 
-extension CatalogView {
-    /// Returns the last lease, which may have expired.
-    package func backupLease() throws(StoreError) -> BackupLease? {
-        try self.row(CatalogFamilies.rows, BackupLease.key)
-    }
-
-    /// Returns whether a backup forbids the deletion of chunks at this log time.
-    package func isDeletionSuspended(at time: Timestamp) throws(StoreError) -> Bool {
-        try self.backupLease().map { time < $0.expires } ?? false
-    }
-
-    /// Returns the record of the last backup, or `nil` if there has been none.
-    package func backupStatus() throws(StoreError) -> BackupStatus? {
-        try self.row(CatalogFamilies.rows, BackupStatus.key)
-    }
-}
-
 extension BackupLease: WireMessage {
     private static let formatVersion: UInt8 = 1
 

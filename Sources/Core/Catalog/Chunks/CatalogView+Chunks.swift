@@ -118,4 +118,19 @@ extension CatalogView {
         let held = page.rows.filter { $0.row.isLive && $0.row.holders.contains(list.node) }
         return HoldingsPage(chunks: held.map(\.key), next: page.next)
     }
+
+    /// Returns the last lease, which may have expired.
+    package func backupLease() throws(StoreError) -> BackupLease? {
+        try self.row(CatalogFamilies.rows, BackupLease.key)
+    }
+
+    /// Returns whether a backup forbids the deletion of chunks at this log time.
+    package func isDeletionSuspended(at time: Timestamp) throws(StoreError) -> Bool {
+        try self.backupLease().map { time < $0.expires } ?? false
+    }
+
+    /// Returns the record of the last backup, or `nil` if there has been none.
+    package func backupStatus() throws(StoreError) -> BackupStatus? {
+        try self.row(CatalogFamilies.rows, BackupStatus.key)
+    }
 }

@@ -83,12 +83,6 @@ package struct RestoreQuery: Query {
     }
 }
 
-extension CatalogView {
-    func restore() throws(StoreError) -> Restore? {
-        try self.row(CatalogFamilies.rows, Restore.key)
-    }
-}
-
 extension Restore: WireMessage {
     private static let formatVersion: UInt8 = 1
 

@@ -62,32 +62,6 @@ package struct VacancyQuery: Query {
     }
 }
 
-extension CatalogView {
-    fileprivate func vacancy(
-        of slots: SlotRange, _ known: [(Slot, SlotOwnership)], for epoch: Epoch
-    ) throws(StoreError) -> Vacancy {
-        guard known.count == slots.count, known.allSatisfy({ $0.1.epoch <= epoch }) else {
-            return .slotsBusy
-        }
-        let owned = known.filter { if case .owned = $0.1 { true } else { false } }
-        if owned.isEmpty { return .vacant }
-        if owned.allSatisfy({ $0.1.epoch == epoch }) { return .restored }
-        // Every user and team has a drive, and every drive has a bucket row and a root item.
-        let drive = UserName.firstAdministrator.drive
-        let allowed: [(any SlotRowKind.Type, [UInt8])] = [
-            (BucketRows.self, CatalogKeys.bucket(drive)),
-            (ItemLocationRows.self, CatalogKeys.itemLocation(.root, in: drive)),
-        ]
-        for (kind, key) in allowed {
-            let cursor = self.scan(kind.family, SlotSection(of: kind).keys(of: slots))
-            while let row = try cursor.next() {
-                if row.key != key { return .inUse }
-            }
-        }
-        return .vacant
-    }
-}
-
 extension VacateSlots: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.slots)
