@@ -36,7 +36,11 @@ package struct BackupRecord: Sendable {
     package var name: String { Self.name(at: self.time) }
 
     /// Returns whether a file is a backup, and not what an interrupted write has left.
-    static func isName(_ name: String) -> Bool { name.hasSuffix("Z") }
+    static func isName(_ name: String) -> Bool {
+        let digit = UInt8(ascii: "0")
+        return name.utf8.lazy.map { (digit...digit + 9).contains($0) ? digit : $0 }
+            .elementsEqual("00000000T000000.000Z".utf8)
+    }
 
     /// Returns the time in the form `20261227T103920.123Z`, which sorts in order of time.
     static func name(at time: Timestamp) -> String {

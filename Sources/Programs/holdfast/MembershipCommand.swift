@@ -162,6 +162,12 @@ struct MembershipCommand {
         let (directory, files) = (self.directory, environment.files)
         try await environment.blocking(.disk) { () throws(OperatorError) in
             try ShellVariables.update(clusterDirectory: directory, without: removed, files)
+            do throws(FileError) {
+                let path = ShellVariables.path(in: directory)
+                if try files.status(path) != nil {
+                    try ProgramEnvironment.giveToDirectoryOwner(path)
+                }
+            } catch { throw .unreadable(path: directory, "\(error)") }
             for node in removed {
                 let path = "\(directory)/node-\(node)"
                 do throws(FileError) {

@@ -40,6 +40,7 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
     var sealedRecords: (any SealedRecordTransport)? { self }
     var usesHTTP2: Bool { self.connection.usesHTTP2 }
     var remoteAddress: SocketAddress { self.stream.remoteAddress }
+    var hasPeerClosed: Bool { self.stream.hasPeerClosed }
     var loop: any EventLoop { self.stream.loop }
 
     // MARK: Handshake

@@ -9,14 +9,16 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         self.port = port
     }
 
-    /// Parses `host:port` or `[v6]:port`.
+    /// Parses `host:port` or `[v6]:port`. A host has no spaces or separators, so that an address
+    /// from another node is safe in files and URLs.
     package init?(_ text: String) {
         guard let colon = text.lastIndex(of: ":"),
             let port = UInt16(text[text.index(after: colon)...])
         else { return nil }
         var host = text[..<colon]
         if host.hasPrefix("["), host.hasSuffix("]") { host = host.dropFirst().dropLast() }
-        guard !host.isEmpty else { return nil }
+        let allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:%".utf8
+        guard !host.isEmpty, host.utf8.allSatisfy(allowed.contains) else { return nil }
         self.init(host: String(host), port: port)
     }
 

@@ -80,6 +80,18 @@ package enum ProgramEnvironment {
         }
     }
 
+    /// Makes a process of root continue as the owner of `path`, if that exists, so that the owner
+    /// can use the files that it creates there.
+    ///
+    /// - Throws: `FileError` if the user can't be changed.
+    package static func becomeOwner(of path: String) throws(FileError) {
+        var status = stat()
+        guard geteuid() == 0, stat(path, &status) == 0, status.st_uid != 0 else { return }
+        guard setgroups(0, nil) == 0, setgid(status.st_gid) == 0, setuid(status.st_uid) == 0 else {
+            throw FileError(call: "setuid", path: path, errno: errno)
+        }
+    }
+
     /// Syncs the whole file system that contains `path`, which is faster than syncing many files
     /// individually. Blocks.
     ///

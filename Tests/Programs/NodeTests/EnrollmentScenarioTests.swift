@@ -43,6 +43,11 @@ struct EnrollmentScenarioTests {
         try cluster.start([2])
     }
 
+    @Test(arguments: ["a b:1", "x:1 store\n5 127.0.0.1:2 meta\n9 [y:1", "a,2@b:1", "a/b:1"])
+    func `an applicant's address can't add to the files that list the nodes`(address: String) {
+        #expect(SocketAddress(address) == nil)
+    }
+
     @Test func `certificates renew while nodes run, and after a year without power`() throws {
         let cluster = try TLSCluster(nodeCount: 1)
         let invitations: [(NodeRoles, PublicURL?)] = [

@@ -72,8 +72,11 @@ package struct BackupSchedule: Sendable {
     }
 
     private func isDue(_ run: BackupRun) async throws(BackupError) -> Bool {
-        let oldest = BackupRecord.name(at: run.cluster.clock.time + self.interval * -1)
+        let now = run.cluster.clock.time
+        let oldest = BackupRecord.name(at: now + self.interval * -1)
+        // A backup that a wrong clock has dated in the future must not postpone the next ones.
+        let latest = BackupRecord.name(at: now + Self.checkPeriod)
         let names = try await run.storage.list("\(run.id)/\(RepositoryFormat.backups)")
-        return !names.contains { BackupRecord.isName($0) && $0 > oldest }
+        return !names.contains { BackupRecord.isName($0) && $0 > oldest && $0 < latest }
     }
 }

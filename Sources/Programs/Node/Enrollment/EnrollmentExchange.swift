@@ -17,16 +17,23 @@ enum EnrollmentExchange {
     ) async throws(EnrollmentError) -> Credentials {
         let deadline = environment.now + Self.timeout
         let response: EnrollmentResponse
+        let roles: NodeRoles
         do throws(StreamError) {
             let stream = try await environment.connect(
                 to: contact.address, on: environment.loops[0], deadline: deadline)
             let channel = try await security.apply(
                 to: contact.node, over: stream, deadline: deadline)
             defer { channel.close() }
+            roles = channel.peer.roles
             try await Self.write(request, to: channel, by: deadline)
             response = try await Self.read(from: channel, Self.responseLimitBytes, by: deadline)
         } catch { throw .unavailable("node \(contact.node) at \(contact.address): \(error)") }
-        return try response.result.get()
+        let credentials = try response.result.get()
+        // Unlike a certificate, a master key carries no proof of where it is from.
+        guard credentials.masterKeys == nil || roles.isEmpty || roles.contains(.meta) else {
+            throw .refused("node \(contact.node) sent master keys, but is not a meta node")
+        }
+        return credentials
     }
 
     /// Answers the request on a connection, and closes it.

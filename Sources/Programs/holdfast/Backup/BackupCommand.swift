@@ -128,6 +128,14 @@ struct BackupCommand {
         let keys = try await BackupOptions.masterKeys(self.options, self.environment)
         try await ClusterOperator.run(clusterDirectory: directory, in: self.environment) {
             admin, identity async throws(OperatorError) in
+            ProgramEnvironment.keepNewFilesPrivate()
+            if let storage = storage as? DirectoryStorage {
+                do throws(FileError) {
+                    try ProgramEnvironment.becomeOwner(of: storage.location)
+                } catch {
+                    throw .refused("\(error)")
+                }
+            }
             var run = BackupRun(
                 cluster: admin.cluster, id: identity.configuration.cluster, storage: storage,
                 masterKeys: keys, environment: self.environment)
