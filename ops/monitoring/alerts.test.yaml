@@ -107,7 +107,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
             exp_annotations:
-              summary: The last backup is too old
+              summary: The last backup failed or is too old
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_too_old
 
   - name: a node that restarts raises no alert

@@ -89,7 +89,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The last backup is too old
+          summary: The last backup failed or is too old
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_too_old
 
   # What the nodes can't report themselves.

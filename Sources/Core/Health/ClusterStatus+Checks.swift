@@ -32,11 +32,13 @@ extension ClusterStatus {
                 return count == 0 ? [] : ["found \(Self.counted(count, "corrupt chunk"))"]
             }
         case .backupTooOld:
-            self.backup.flatMap { backup in
-                backup.ageSeconds > backup.maxAgeSeconds
-                    ? ["it was made \(Self.span(backup.ageSeconds)) ago"] : nil
-            } ?? []
+            self.oldBackup + self.onEachNode { $0.isBackupFailing ? ["could not create one"] : [] }
         }
+    }
+
+    private var oldBackup: [String] {
+        guard let backup, backup.ageSeconds > backup.maxAgeSeconds else { return [] }
+        return ["it was made \(Self.span(backup.ageSeconds)) ago"]
     }
 
     private func onEachNode(_ findings: (NodeReport) -> [String]) -> [String] {

@@ -41,7 +41,7 @@ package enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .clockSkew: "A clock is wrong"
         case .certificateExpiring: "A certificate is expiring"
         case .scrubErrors: "A scrub found corrupt chunks"
-        case .backupTooOld: "The last backup is too old"
+        case .backupTooOld: "The last backup failed or is too old"
         }
     }
 

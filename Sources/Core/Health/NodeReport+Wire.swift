@@ -13,6 +13,7 @@ extension NodeReport: WireMessage {
         writer.writeOptional(self.masterKeys) { $1.encode(into: &$0) }
         writer.writeOptional(self.clockOffsetMilliseconds) { $0.write($1) }
         writer.writeArray(self.certificates) { $1.encode(into: &$0) }
+        writer.write(self.isBackupFailing)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -26,6 +27,7 @@ extension NodeReport: WireMessage {
         self.masterKeys = try reader.readIfPresent()
         self.clockOffsetMilliseconds = try reader.readIfPresent()
         self.certificates = try reader.readList()
+        self.isBackupFailing = try reader.readBool()
     }
 }
 

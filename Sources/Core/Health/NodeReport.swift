@@ -15,6 +15,8 @@ package struct NodeReport: Codable, Equatable, Sendable {
     /// How far the clock is ahead of the voters' median, or `nil` if too few clocks are known.
     package var clockOffsetMilliseconds: Int64?
     package var certificates: [Certificate] = []
+    /// Whether the node's last attempt at a scheduled backup failed.
+    package var isBackupFailing = false
 
     package init(node: UInt32, version: String, ready: Bool) {
         self.node = node

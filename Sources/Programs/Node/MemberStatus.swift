@@ -28,6 +28,7 @@ final class MemberStatus: AdminSource {
     /// The last measurement of the store. Reports don't wait for a disk, which may hang.
     private let space = Mutex<NodeReport.Store?>(nil)
     private let isStopping = Atomic(false)
+    let isBackupFailing = Atomic(false)
 
     init(
         _ startup: NodeStartup, cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?,
@@ -100,6 +101,7 @@ final class MemberStatus: AdminSource {
                 node: node.rawValue,
                 state: !isReachable ? .down : lossy.contains(node) ? .lossy : .up)
         }
+        report.isBackupFailing = self.isBackupFailing.load(ordering: .relaxed)
         report.store = self.space.withLock { $0 }
         report.clockOffsetMilliseconds = self.cluster.clock.verdict.offset.map {
             $0.wholeNanoseconds / 1_000_000

@@ -104,7 +104,7 @@ package final class Node: Sendable {
         (self.loop, self.logger) = (startup.loop, startup.logger)
         (self.peers, self.cluster, self.access) = (peers, cluster, access)
         (self.meta, self.store, self.edge) = (meta, store, edge)
-        self.backups = startup.scheduleBackups(meta, cluster)
+        self.backups = startup.scheduleBackups(meta, cluster, status)
         self.diskFailureRecoveries = recoveries
     }
 

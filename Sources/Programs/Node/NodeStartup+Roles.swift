@@ -9,6 +9,7 @@ import ObjectAccess
 import PeerTransport
 import Primitives
 import StoreNode
+import Synchronization
 import Telemetry
 
 /// Opens the roles. Each function returns `nil` if the node doesn't have that role.
@@ -96,7 +97,9 @@ extension NodeStartup {
     }
 
     /// Starts the scheduled backups, if there are any.
-    func scheduleBackups(_ meta: MetaNode?, _ cluster: ClusterClient) -> SpawnedTask? {
+    func scheduleBackups(_ meta: MetaNode?, _ cluster: ClusterClient, _ status: MemberStatus)
+        -> SpawnedTask?
+    {
         guard self.options.backups.location != nil else { return nil }
         guard let meta else {
             self.logger.warning("--backup-to is ignored on a node without the meta role")
@@ -106,7 +109,8 @@ extension NodeStartup {
             await self.options.backups.run(
                 cluster: cluster, id: self.configuration.cluster,
                 masterKeys: { meta.masterKeys.ring }, environment: self.environment,
-                logger: self.logger.component("backup"))
+                logger: self.logger.component("backup")
+            ) { status.isBackupFailing.store($0, ordering: .relaxed) }
         }
     }
 

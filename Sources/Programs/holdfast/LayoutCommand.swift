@@ -7,7 +7,7 @@ import Settings
 /// `holdfast layout`: shows and changes how chunks are assigned to stores.
 struct LayoutCommand {
     static let subcommand = Subcommand(
-        name: "layout", summary: "show and change how chunks are assigned to stores",
+        name: "layout", summary: "show and change where chunks and metadata are placed",
         help: """
             Usage: holdfast layout show|plan|apply --dir DIR
 

@@ -7,7 +7,7 @@ import Settings
 /// `holdfast slots`: shows which group owns which slots, and moves them.
 struct SlotsCommand {
     static let subcommand = Subcommand(
-        name: "slots", summary: "show and move the slots of metadata groups",
+        name: "slots", summary: LayoutCommand.subcommand.summary,
         help: """
             Usage: holdfast slots show --dir DIR
                    holdfast slots move --dir DIR --from FIRST --to LAST --group G

@@ -45,13 +45,13 @@ struct Subcommand: Sendable {
         NodeCommand.subcommand,
         CacheCommand.subcommand,
         LayoutCommand.subcommand,
+        SlotsCommand.subcommand,
         KeyCommand.subcommand,
         UserCommand.subcommand,
         TeamCommand.subcommand,
         AuditCommand.subcommand,
         BackupCommand.subcommand,
         ExportCommand.subcommand,
-        SlotsCommand.subcommand,
         CompletionCommand.subcommand,
     ]
 }

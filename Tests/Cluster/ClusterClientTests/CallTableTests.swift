@@ -47,7 +47,7 @@ import Wire
         #expect(
             Self.commands(of: Self.store) == [
                 "AllocateIncarnation", "ConfirmCopies", "ConfirmDeletions", "MarkChunksForDeletion",
-                "ReportBadCopy",
+                "ReportBadCopy", "SetNodeAddress",
             ])
         #expect(
             Self.queries(of: Self.store) == [

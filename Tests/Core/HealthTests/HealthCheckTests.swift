@@ -57,6 +57,14 @@ struct HealthCheckTests {
         #expect(cluster.check().problems == [])
     }
 
+    @Test func `a schedule that fails is a problem even before the first backup`() {
+        var cluster = Cluster()
+        cluster.known.backup = nil
+        cluster.reports[2]?.isBackupFailing = true
+        let problem = HealthProblem(.backupTooOld, ["node 2 could not create one"])
+        #expect(cluster.check().problems == [problem])
+    }
+
     @Test func `a node that misses one round is stale, and down only if its process is gone`() {
         var cluster = Cluster()
         cluster.silence(4, 5)

@@ -26,9 +26,12 @@ package struct BackupSchedule: Sendable {
     ///
     /// The destination decides, not the cluster's record. So nodes that share one take turns, and a
     /// backup to another place doesn't postpone this one.
+    ///
+    /// - Parameter didCheck: Receives whether each round has failed.
     package func run(
         cluster: ClusterClient, id: ClusterID, masterKeys: @Sendable () -> MasterKeyRing,
-        environment: any Environment, logger: Logger
+        environment: any Environment, logger: Logger,
+        didCheck: (_ hasFailed: Bool) -> Void = { _ in }
     ) async {
         guard let location = self.location else { return }
         let period = min(self.interval / 4, Self.checkPeriod)
@@ -42,9 +45,11 @@ package struct BackupSchedule: Sendable {
                     masterKeys: masterKeys(), environment: environment)
                 run.report = { logger.debug("backup in progress", ["progress": $0]) }
                 try await self.performIfDue(run, logger)
+                didCheck(false)
             } catch {
                 guard error != .busy, !Task.isCancelled else { continue }
                 logger.error("scheduled backup failed", ["reason": "\(error)"])
+                didCheck(true)
                 pause = min(self.interval, Self.failurePause)
             }
         }
