@@ -489,7 +489,7 @@ package actor MetaNode {
     /// Returns each replica's report, sorted by group.
     package func replicaReports() -> [NodeReport.Replica] {
         self.groupOrder.compactMap { id in
-            self.groups[id].map { .init(id, $0, repairs: self.dutyReports.repairs(of: id)) }
+            self.groups[id].map { .init(id, $0, self.dutyReports.repairs(of: id), self.layout()) }
         }
     }
 

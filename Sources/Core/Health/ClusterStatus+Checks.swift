@@ -54,7 +54,7 @@ extension ClusterStatus {
     }
 
     private var unreadableData: [String] {
-        var details: [String] = []
+        var details = self.onEachNode { $0.lacksMasterKey ? ["has the wrong master.keys"] : [] }
         let lost = self.repairs.chunksWithoutCopy
         if lost > 0 { details.append("no intact copy is known of \(Self.counted(lost, "chunk"))") }
         let down = self.nodes.count {

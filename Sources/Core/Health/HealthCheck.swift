@@ -49,15 +49,15 @@ package enum HealthCheck: String, CaseIterable, Codable, Sendable {
     package var advice: String {
         switch self {
         case .noQuorum: "Start or reconnect the nodes that are down. Don't delete their data."
-        case .dataLost: "Start the stores that are down. If there are none, restore a backup."
-        case .nodeDown: "Start the node. If it is gone, run: holdfast node remove ID --lost"
+        case .dataLost: "Bring back what is missing. If that is impossible, restore a backup."
+        case .nodeDown: "Start the node. If it is gone, but not the quorum, remove it with --lost."
         case .linkBroken: "Check the network and the firewalls between these nodes."
         case .nearlyFull: "Enlarge the disk, add a node, or delete files and empty the trash."
         case .copiesMissing: "Repair is automatic. It needs enough running stores with free space."
         case .replicaDamaged: "Keep all other nodes running while it recovers, and check its disk."
         case .clockSkew: "Fix the node's time synchronization (NTP)."
         case .certificateExpiring: "See the node's log for why it wasn't renewed, or replace it."
-        case .scrubErrors: "Check the node's disk. A clean run of holdfast scrub clears this."
+        case .scrubErrors: "Check the node's disk. After the repair, holdfast scrub clears this."
         case .backupTooOld: "Run holdfast backup create, and fix any error that it reports."
         }
     }

@@ -14,6 +14,7 @@ extension NodeReport: WireMessage {
         writer.writeOptional(self.clockOffsetMilliseconds) { $0.write($1) }
         writer.writeArray(self.certificates) { $1.encode(into: &$0) }
         writer.write(self.isBackupFailing)
+        writer.write(self.lacksMasterKey)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -28,6 +29,7 @@ extension NodeReport: WireMessage {
         self.clockOffsetMilliseconds = try reader.readIfPresent()
         self.certificates = try reader.readList()
         self.isBackupFailing = try reader.readBool()
+        self.lacksMasterKey = try reader.readBool()
     }
 }
 

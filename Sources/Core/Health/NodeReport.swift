@@ -17,6 +17,8 @@ package struct NodeReport: Codable, Equatable, Sendable {
     package var certificates: [Certificate] = []
     /// Whether the node's last attempt at a scheduled backup failed.
     package var isBackupFailing = false
+    /// Whether this meta node lacks a master key that the cluster uses.
+    package var lacksMasterKey = false
 
     package init(node: UInt32, version: String, ready: Bool) {
         self.node = node

@@ -107,6 +107,7 @@ final class MemberStatus: AdminSource {
             $0.wholeNanoseconds / 1_000_000
         }
         guard let meta = self.meta else { return report }
+        report.lacksMasterKey = meta.masterKeys.isIncomplete
         report.groups = await meta.replicaReports()
         let disk = await meta.diskStatus
         report.disk = NodeReport.Disk(

@@ -51,7 +51,8 @@ enum ScrubCommand {
             else { return ExitStatus.success }
             throw .failed(
                 "node \(bad.node) had bad chunks, and repairs them if another copy is intact. "
-                    + "Check its disk, then scrub again")
+                    + "Check its disk, and scrub again once no copies are missing"
+            )
         })
 
     /// Shows the progress on one line of a terminal, and otherwise with a line for each percent.

@@ -185,6 +185,21 @@ def test_a_node_gets_back_its_chunks_and_its_master_key(operator):
     assert operator.exported() == FILES
 
 
+def test_the_master_key_of_another_cluster_is_reported_and_never_used(operator):
+    operator, ada = operator(nodes=1)
+    operator.cluster.kill(1)
+    operator.run("holdfast init --dir other --nodes 1 && cp other/node-1/identity/master.keys $IDENTITY")
+    with subprocess.Popen([PROGRAM, "server", "--data", operator.data, "--identity", operator.identity]) as server:
+        try:
+            wait_for("the alarm", lambda: "has the wrong master.keys" in operator.run('holdfast status --dir "$IDENTITY" || :'))
+        finally:
+            server.kill()
+
+    with contextlib.ExitStack() as operator.stack:
+        operator.follow("The master key is lost")
+        assert_has_files(ada)
+
+
 @pytest.mark.long
 def test_a_backup_is_restored_and_exported(operator):
     operator, ada = operator(nodes=1)

@@ -1,3 +1,4 @@
+import Catalog
 import ClusterClient
 import Cryptography
 import IORuntime
@@ -82,6 +83,12 @@ package struct BackupSchedule: Sendable {
         // A backup that a wrong clock has dated in the future must not postpone the next ones.
         let latest = BackupRecord.name(at: now + Self.checkPeriod)
         let names = try await run.storage.list("\(run.id)/\(RepositoryFormat.backups)")
+        if names.isEmpty, run.storage is DirectoryStorage, run.cluster.backupStatus?.interval != nil
+        {
+            throw .storage(
+                "\(run.storage.location) has none of the earlier backups. Mount its disk, or start "
+                    + "a new history there with `holdfast backup create`")
+        }
         return !names.contains { BackupRecord.isName($0) && $0 > oldest && $0 < latest }
     }
 }

@@ -1,10 +1,11 @@
 import Catalog
 import Consensus
 import Health
+import Placement
 import Primitives
 
 extension NodeReport.Replica {
-    init(_ group: GroupID, _ driver: GroupDriver, repairs: RepairProgress?) {
+    init(_ group: GroupID, _ driver: GroupDriver, _ repairs: RepairProgress?, _ layout: Layout?) {
         let status = driver.replica.status
         self.init(group: group.rawValue)
         self.term = status.term.rawValue
@@ -17,6 +18,8 @@ extension NodeReport.Replica {
         self.isFenced = driver.isFenced
         self.differsFrom = driver.audit.differing.map(\.rawValue)
         self.repairs = repairs.map { NodeReport.Repairs($0) }
+        // The count is from the leader's last step, and the layout may have changed since.
+        if repairs?.ledger.layout != layout?.version { self.repairs?.isCounting = true }
     }
 }
 

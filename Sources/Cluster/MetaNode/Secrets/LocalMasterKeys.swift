@@ -16,6 +16,9 @@ package struct LocalMasterKeys: Sendable {
     /// The keys that this process holds.
     package var ring: MasterKeyRing { self.secrets.masterKeys }
 
+    /// Whether the cluster needs a key that this process lacks.
+    package var isIncomplete: Bool { self.secrets.lacksKeys }
+
     /// Returns the state of key rotation according to the local replicas.
     package func report() async -> MasterKeyReport {
         var waiting: [MasterKeyReport.Waiting] = []

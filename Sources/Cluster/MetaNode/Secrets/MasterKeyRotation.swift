@@ -64,7 +64,10 @@ struct MasterKeyRotation: Sendable {
     /// Activates this node's newest key once every meta node has it.
     private func chooseNewestKey(_ keys: MasterKeys) async {
         let newest = self.secrets.masterKeys.newest.id
-        guard let wrapping = keys.wrapping, wrapping != newest else { return }
+        // A file without the current key is not a rotation, but probably another cluster's.
+        guard let wrapping = keys.wrapping, wrapping != newest,
+            self.secrets.masterKeys[wrapping] != nil
+        else { return }
         guard !(keys.former + keys.retired).contains(newest) else {
             guard self.secrets.shouldReport([newest], of: .outdated) else { return }
             return self.logger.error(

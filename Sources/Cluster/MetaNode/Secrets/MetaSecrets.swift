@@ -52,6 +52,9 @@ package final class MetaSecrets: Sendable {
         }
     }
 
+    /// Whether the last check found that the cluster needs a key that this process lacks.
+    var lacksKeys: Bool { self.reported.withLock { $0[.missing]?.isEmpty == false } }
+
     /// The keys that this process holds.
     package var masterKeys: MasterKeyRing { self.ring.withLock { $0 } }
 

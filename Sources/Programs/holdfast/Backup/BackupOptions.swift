@@ -56,7 +56,7 @@ enum BackupOptions {
                 return ring
             }
         } catch {
-            throw .usage("pass --master-keys with the cluster's master.keys, or --dir (\(error))")
+            throw .usage("pass --master-keys with the cluster's master.keys, or a readable --dir")
         }
     }
 
