@@ -162,7 +162,7 @@ import Testing
                 Issue.record("\(error)")
                 return
             }
-            #expect(error.description.contains("holdfast init"))
+            #expect(!error.description.contains("holdfast init"))
         }
     }
 }
