@@ -26,6 +26,9 @@ package struct BackupRecord: Sendable {
 
     /// When the backup began, by the cluster's clock. It has every write acknowledged before.
     package let time: Timestamp
+    /// The time in its name, which orders the backups. It is later than `time` only if an earlier
+    /// backup was made while the clock was ahead.
+    let position: Timestamp
     /// The keys that wrap the secrets in the rows.
     package let masterKeys: MasterKeyRing
     /// All groups in ascending order, starting with group 0. Each slot is in exactly one.
@@ -33,7 +36,7 @@ package struct BackupRecord: Sendable {
     /// The size of all rows and chunks, including those that earlier backups have too.
     package let sizeBytes: UInt64
 
-    package var name: String { Self.name(at: self.time) }
+    package var name: String { Self.name(at: self.position) }
 
     /// Returns whether a file is a backup, and not what an interrupted write has left.
     static func isName(_ name: String) -> Bool {
@@ -57,6 +60,7 @@ package struct BackupRecord: Sendable {
 extension BackupRecord: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.time.milliseconds)
+        writer.write(self.position.milliseconds)
         writer.writeString(self.masterKeys.text)
         writer.writeArray(self.groups) { $1.encode(into: &$0) }
         writer.write(self.sizeBytes)
@@ -64,6 +68,7 @@ extension BackupRecord: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.time = Timestamp(milliseconds: try reader.read())
+        self.position = Timestamp(milliseconds: try reader.read())
         let text = try reader.readString(field: "master keys", limit: 4096)
         do { self.masterKeys = try MasterKeyRing(text: text) } catch {
             throw .invalid(field: "master keys", offset: reader.offset)

@@ -13,6 +13,9 @@ import Telemetry
 ///
 /// A false alarm is harmless: the group asks the store to verify its copy, which succeeds.
 extension Janitor {
+    /// Whether the groups have been told of every chunk that was missing at the start.
+    package var hasCheckedHoldings: Bool { self.counters.holdingsChecks.value > 0 }
+
     func checkHoldings(_ jitter: SeededGenerator) async {
         var jitter = jitter
         var pause = Self.spread(self.settings.firstHoldingsCheck, &jitter)

@@ -22,7 +22,8 @@ extension ClusterStatus {
                 .map { "node \($0.id) is \($0.state == .down ? "down" : "still joining")" }
         case .linkBroken: self.brokenLinks
         case .nearlyFull: self.onEachNode(Self.fullDisks)
-        case .copiesMissing: self.missingCopies
+        case .copiesMissing:
+            self.missingCopies + self.onEachNode { $0.hasLostChunks ? ["has lost its chunks"] : [] }
         case .replicaDamaged: self.onEachNode { $0.groups.compactMap(Self.damage) }
         case .clockSkew: self.onEachNode(Self.clockSkew)
         case .certificateExpiring: self.onEachNode { $0.certificates.compactMap(Self.expiry) }

@@ -43,7 +43,9 @@ extension ClusterStatus {
 
     private func risksToChunks(_ remaining: [Member]) -> [String] {
         let repairs = self.repairs
-        guard let copies = self.copies, self.uncountedGroups.isEmpty, !repairs.isCounting else {
+        guard let copies = self.copies, self.uncountedGroups.isEmpty, !repairs.isCounting,
+            !self.reports.contains(where: \.hasLostChunks)
+        else {
             return ["the copies of chunks are still being counted"]
         }
         var reasons: [String] = []

@@ -15,6 +15,7 @@ extension NodeReport: WireMessage {
         writer.writeArray(self.certificates) { $1.encode(into: &$0) }
         writer.write(self.isBackupFailing)
         writer.write(self.lacksMasterKey)
+        writer.write(self.hasLostChunks)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -30,6 +31,7 @@ extension NodeReport: WireMessage {
         self.certificates = try reader.readList()
         self.isBackupFailing = try reader.readBool()
         self.lacksMasterKey = try reader.readBool()
+        self.hasLostChunks = try reader.readBool()
     }
 }
 

@@ -19,6 +19,8 @@ package struct NodeReport: Codable, Equatable, Sendable {
     package var isBackupFailing = false
     /// Whether this meta node lacks a master key that the cluster uses.
     package var lacksMasterKey = false
+    /// Whether the store has lost its chunks, and the groups haven't counted them as missing yet.
+    package var hasLostChunks = false
 
     package init(node: UInt32, version: String, ready: Bool) {
         self.node = node

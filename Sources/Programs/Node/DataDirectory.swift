@@ -27,6 +27,8 @@ package struct DataDirectory: Sendable {
 
     private var markerPath: String { self.directory + "/node" }
     private var startedPath: String { self.identityDirectory + "/" + NodeIdentity.File.begun }
+    /// Exists from the loss of the chunks until the groups know of it.
+    var refillPath: String { self.directory + "/chunks/refilling" }
     private var marker: String { "cluster \(self.cluster) node \(self.node)" }
 
     /// Verifies the markers, or creates them at the first start. Blocks.
@@ -93,13 +95,18 @@ package struct DataDirectory: Sendable {
         if let found, found != self.marker {
             throw .foreignData(directory: directory, found: found, expected: self.marker)
         }
-        guard found == nil else { return false }
+        guard found == nil else {
+            do throws(FileError) { return try files.status(self.refillPath) != nil } catch {
+                throw .file("\(error)")
+            }
+        }
         if known.contains(Self.mounted(part)), try !self.isMounted(part, files) {
             throw .notMounted(directory: directory)
         }
         if known.contains(part), part != "chunks" { throw .dataGone(directory: directory) }
         do throws(FileError) {
             try files.makeDirectoryDurably(directory)
+            if known.contains(part) { try files.replace(self.refillPath, with: []) }
             try files.replace(directory + "/node", with: Array(self.marker.utf8))
         } catch { throw .file("\(error)") }
         return known.contains(part)

@@ -28,11 +28,12 @@ final class MemberStatus: AdminSource {
     /// The last measurement of the store. Reports don't wait for a disk, which may hang.
     private let space = Mutex<NodeReport.Store?>(nil)
     private let isStopping = Atomic(false)
+    private let isRefilling: Atomic<Bool>
     let isBackupFailing = Atomic(false)
 
     init(
         _ startup: NodeStartup, cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?,
-        store: ChunkStore?, janitor: Janitor?, readiness: HealthEndpoints
+        store: ChunkStore?, janitor: Janitor?, isRefilling: Bool, readiness: HealthEndpoints
     ) {
         self.startup = startup
         self.cluster = cluster
@@ -40,6 +41,7 @@ final class MemberStatus: AdminSource {
         self.meta = meta
         self.store = store
         self.janitor = janitor
+        self.isRefilling = Atomic(isRefilling)
         self.readiness = readiness
         self.process = ProcessMetrics(startup)
     }
@@ -82,6 +84,13 @@ final class MemberStatus: AdminSource {
         space.isFull = usage.usableBytes < UInt64(self.startup.options.access.chunkBytes)
         space.badChunks = self.janitor?.scrubStatus.badChunks ?? 0
         self.space.withLock { $0 = space }
+        guard self.isRefilling.load(ordering: .relaxed), self.janitor?.hasCheckedHoldings == true
+        else { return }
+        let (files, path) = (self.startup.environment.files, self.startup.data.refillPath)
+        // The next period's report has the pending copies. A leftover file only repeats the check.
+        guard await self.pause() else { return }
+        await self.startup.environment.blocking(.disk) { do { try files.remove(path) } catch {} }
+        self.isRefilling.store(false, ordering: .relaxed)
     }
 
     // MARK: - Reports
@@ -102,6 +111,7 @@ final class MemberStatus: AdminSource {
                 state: !isReachable ? .down : lossy.contains(node) ? .lossy : .up)
         }
         report.isBackupFailing = self.isBackupFailing.load(ordering: .relaxed)
+        report.hasLostChunks = self.isRefilling.load(ordering: .relaxed)
         report.store = self.space.withLock { $0 }
         report.clockOffsetMilliseconds = self.cluster.clock.verdict.offset.map {
             $0.wholeNanoseconds / 1_000_000

@@ -96,7 +96,7 @@ package final class Node: Sendable {
 
         let status = MemberStatus(
             startup, cluster: cluster, peers: peers, meta: meta, store: store, janitor: janitor,
-            readiness: edge?.health ?? HealthEndpoints(cluster))
+            isRefilling: hasLostChunks, readiness: edge?.health ?? HealthEndpoints(cluster))
         router.serve(status: status)
         self.admin = try await startup.startAdmin(status) { await access.blocks.purge() }
         (self.janitor, self.status) = (janitor, status)

@@ -19,7 +19,7 @@ struct NodeStartup: Sendable {
     let stores: any StoreFactory
     let registry = MetricsRegistry()
     let logger: Logger
-    private let data: DataDirectory
+    let data: DataDirectory
 
     /// How long a failing process waits for its failure record to reach the disk.
     private static let recordTimeout: Duration = .seconds(1)

@@ -107,6 +107,40 @@ import Testing
         }
     }
 
+    @Test func `a backup replaces truncated chunks and corrupt rows, and a prune keeps those`()
+        throws
+    {
+        try BackupWorld.run { world in
+            try await world.put("large", 100 << 10)
+            try await world.create()
+            let packs = world.storage.files.filter { $0.key.contains("/packs/") }
+            let (rows, chunks) = (
+                try #require(packs.min { $0.value.count < $1.value.count }),
+                try #require(packs.max { $0.value.count < $1.value.count })
+            )
+            world.storage.files[chunks.key]?.removeLast()
+            for offset in stride(from: rows.value.count / 2, to: rows.value.count, by: 16) {
+                world.storage.files[rows.key]?[offset] ^= 1
+            }
+            try await world.create()
+            try await world.prune(keeping: 1)
+            try await world.expectChunks([1])
+        }
+    }
+
+    @Test func `a prune deletes nothing while the newest backup lacks a chunk`() throws {
+        try BackupWorld.run { world in
+            try await world.create()
+            try await world.put("large", 100 << 10)
+            try await world.create()
+            let chunks = try #require(world.storage.files.max { $0.value.count < $1.value.count })
+            world.storage.files[chunks.key] = nil
+            let before = world.storage.files
+            await #expect(throws: BackupError.self) { try await world.prune(keeping: 1) }
+            #expect(world.storage.files == before)
+        }
+    }
+
     @Test(arguments: [
         ("s3://", "invalid location"), ("gs://bucket/x", "invalid location"),
         ("s3://bucket", "needs AWS_ACCESS_KEY_ID"),

@@ -69,6 +69,8 @@ package struct BackupRun: Sendable {
 
     func create(under lease: HeldLease, interval: Duration?) async throws(BackupError) -> Created {
         var progress = Progress(self.environment, to: self.report)
+        // Log time won't do, because it stands still after a clock has been ahead.
+        let time = self.cluster.clock.time
         var views = try await self.openViews(under: lease)
         let repository = try await Repository.openOrCreate(
             self.storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
@@ -87,13 +89,15 @@ package struct BackupRun: Sendable {
         try await chunks.copy(rows.missingChunks, into: &packs, &progress)
 
         let backup = BackupRecord(
-            time: views[0].applied.time, masterKeys: self.masterKeys, groups: rows.groups,
+            time: time,
+            position: rows.previous.map { max(time, $0.position + .milliseconds(1)) } ?? time,
+            masterKeys: self.masterKeys, groups: rows.groups,
             sizeBytes: rows.sizeBytes)
         // A prune by another holder may have deleted blobs that this backup relies on.
         try await lease.confirm()
         try await repository.add(backup)
         let status = BackupStatus(
-            time: backup.time, interval: interval, masterKeys: self.masterKeys.ids)
+            time: backup.position, interval: interval, masterKeys: self.masterKeys.ids)
         _ = try await BackupError.mapping { () async throws(ClusterError) in
             try await self.cluster.submitWithoutSession(
                 RecordBackup(status), deadline: self.environment.now + HeldLease.callTimeout)
@@ -115,7 +119,6 @@ package struct BackupRun: Sendable {
             }
         }
         for _ in 0..<Self.viewAttempts {
-            // Group 0 is first, so that no view is older than its log time.
             var views = [try await open(.system)]
             for view in await self.cluster.dataGroups.concurrentResults(open) {
                 views.append(try view.get())

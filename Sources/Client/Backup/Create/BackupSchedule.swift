@@ -78,10 +78,6 @@ package struct BackupSchedule: Sendable {
     }
 
     private func isDue(_ run: BackupRun) async throws(BackupError) -> Bool {
-        let now = run.cluster.clock.time
-        let oldest = BackupRecord.name(at: now + self.interval * -1)
-        // A backup that a wrong clock has dated in the future must not postpone the next ones.
-        let latest = BackupRecord.name(at: now + Self.checkPeriod)
         let names = try await run.storage.list("\(run.id)/\(RepositoryFormat.backups)")
         if names.isEmpty, run.storage is DirectoryStorage, run.cluster.backupStatus?.interval != nil
         {
@@ -89,6 +85,16 @@ package struct BackupSchedule: Sendable {
                 "\(run.storage.location) has none of the earlier backups. Mount its disk, or start "
                     + "a new history there with `holdfast backup create`")
         }
-        return !names.contains { BackupRecord.isName($0) && $0 > oldest && $0 < latest }
+        guard names.contains(where: BackupRecord.isName) else { return true }
+        do throws(BackupError) {
+            let repository = try await Repository.open(
+                run.storage, of: run.id, masterKeys: run.masterKeys, environment: run.environment)
+            let age = run.cluster.clock.time - (try await repository.backup().time)
+            // A backup that a wrong clock has dated in the future must not postpone the next one.
+            return age >= self.interval || age < Self.checkPeriod * -1
+        } catch {
+            guard error.isDamage else { throw error }
+            return true
+        }
     }
 }

@@ -64,15 +64,21 @@ struct PageWriter {
 
     /// Stores the rows in the key range of the first previous page.
     private mutating func endRange(_ packs: inout PackWriter) async throws(BackupError) {
-        let base = self.previous.popFirst().flatMap {
-            $0.layers.allSatisfy(self.blobs.contains) ? $0 : nil
-        }
+        var base = self.previous.popFirst()
         guard !self.rows.isEmpty else { return }
+        // Even an unchanged page is read, or its damage would pass to every later backup.
+        var old: [KeyValue] = []
+        do throws(BackupError) {
+            if let base { old = try await self.blobs.rows(of: base) }
+        } catch {
+            guard error.isDamage else { throw error }
+            base = nil
+        }
         let whole = await self.encode(RowChange.between([], and: self.rows))
         if let base, base.digest == whole.id {
             self.pages.append(base)
             (self.rows, self.rowBytes) = ([], 0)
-        } else if let base, let layer = try await self.changes(since: base),
+        } else if let base, let layer = await self.changes(since: base, old),
             Int(base.layerBytes) + layer.content.count <= 2 * whole.content.count
         {
             try await self.endPage(digest: whole.id, adding: layer, to: base, &packs)
@@ -82,14 +88,9 @@ struct PageWriter {
     }
 
     /// Returns the layer that turns `base` into the rows, or `nil` if it should be rewritten.
-    private func changes(since base: Page) async throws(BackupError) -> Encoded? {
+    private func changes(since base: Page, _ old: [KeyValue]) async -> Encoded? {
         let spread = Int(StableHash.of(base.firstKey) % UInt64(Self.maxLayers.count))
         guard base.layers.count < Self.maxLayers.lowerBound + spread else { return nil }
-        let old: [KeyValue]
-        do throws(BackupError) { old = try await self.blobs.rows(of: base) } catch {
-            guard error.isDamage else { throw error }
-            return nil
-        }
         return await self.encode(RowChange.between(old, and: self.rows))
     }
 
@@ -123,7 +124,7 @@ struct PageWriter {
         guard blob.content.count <= RepositoryFormat.maxBlobBytes else {
             throw .storage("a group has too many rows for one backup; move some of its slots")
         }
-        if !self.blobs.contains(blob.id) {
+        if try await !self.blobs.hasIntact(blob.id) {
             try await packs.add(
                 await PackWriter.seal(blob.content, as: blob.id, for: self.blobs.repository))
         }

@@ -6,9 +6,9 @@ import Primitives
 /// Copies every row of every group into a repository, and notes which chunks it lacks for them.
 struct RowCopy {
     private let cluster: ClusterClient
-    private let blobs: BlobIndex
+    private var blobs: BlobIndex
     /// The newest backup, unless there is none or it is damaged.
-    private var previous: BackupRecord?
+    private(set) var previous: BackupRecord?
 
     private(set) var groups: [BackupRecord.Group] = []
     private(set) var missingChunks: [ChunkCopy.Wanted] = []
@@ -18,6 +18,7 @@ struct RowCopy {
     init(from cluster: ClusterClient, to repository: Repository) async throws(BackupError) {
         self.cluster = cluster
         self.blobs = try await BlobIndex(of: repository)
+        try await self.blobs.dropTruncatedBlobs()
         do throws(BackupError) { self.previous = try await repository.backup() } catch {
             guard error.isDamage || error == .noBackup(name: nil) else { throw error }
         }

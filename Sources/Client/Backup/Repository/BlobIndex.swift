@@ -26,6 +26,7 @@ struct BlobIndex: Sendable {
     private(set) var damagedPacks: [String] = []
     private(set) var locations: [BlobID: Location] = [:]
 
+    /// Reads the headers. Of several copies of a blob, it chooses an intact one.
     init(of repository: Repository) async throws(BackupError) {
         self.repository = repository
         let paths = try await repository.list(RepositoryFormat.packs)
@@ -36,7 +37,7 @@ struct BlobIndex: Sendable {
             }
             for (path, header) in zip(batch, headers) {
                 switch header {
-                case .success(let entries): self.add(entries, in: path)
+                case .success(let entries): try await self.add(entries, in: path)
                 case .failure(.damaged): self.damagedPacks.append(path)
                 case .failure(.notFound): continue  // A prune has just deleted it.
                 case .failure(let error): throw error
@@ -62,19 +63,53 @@ struct BlobIndex: Sendable {
         return header.elements
     }
 
-    private mutating func add(_ entries: [PackEntry], in path: String) {
+    private mutating func add(_ entries: [PackEntry], in path: String) async throws(BackupError) {
         let start = UInt32(Self.headerBytes(of: path) ?? 0)
         var offset = start
+        self.packs.append(path)
         for entry in entries {
-            self.locations[entry.id] = Location(
-                pack: UInt32(self.packs.count), offset: offset, sealedBytes: entry.sealedBytes)
+            if try await !self.hasIntact(entry.id) {
+                self.locations[entry.id] = Location(
+                    pack: UInt32(self.packs.count - 1), offset: offset,
+                    sealedBytes: entry.sealedBytes)
+            }
             offset += entry.sealedBytes
         }
-        self.packs.append(path)
         self.packBytes.append(Int(offset - start))
     }
 
     func contains(_ id: BlobID) -> Bool { self.locations[id] != nil }
+
+    /// Returns whether a blob is present and authentic, which takes reading it.
+    func hasIntact(_ id: BlobID) async throws(BackupError) -> Bool {
+        guard self.contains(id) else { return false }
+        do throws(BackupError) { _ = try await self.content(of: id) } catch {
+            guard error.isDamage else { throw error }
+            return false
+        }
+        return true
+    }
+
+    /// Forgets the blobs that are cut off the end of their packs.
+    mutating func dropTruncatedBlobs() async throws(BackupError) {
+        var truncated: Set<UInt32> = []
+        for batch in Array(self.packs.indices).batches(of: Self.concurrentReads) {
+            let lastBytes = await batch.concurrentResults { [self] pack throws(BackupError) in
+                let end = (Self.headerBytes(of: self.packs[pack]) ?? 0) + self.packBytes[pack]
+                return try await self.repository.read(self.packs[pack], end - 1..<end)
+            }
+            for (pack, last) in zip(batch, lastBytes) where try last.get().isEmpty {
+                truncated.insert(UInt32(pack))
+            }
+        }
+        guard !truncated.isEmpty else { return }
+        let suspects = self.locations.filter { truncated.contains($0.value.pack) }
+        for (id, _) in suspects.sorted(by: {
+            ($0.value.pack, $0.value.offset) < ($1.value.pack, $1.value.offset)
+        }) {
+            if try await !self.hasIntact(id) { self.locations[id] = nil }
+        }
+    }
 
     /// Reads, authenticates and decodes a blob.
     func read<Message: WireMessage>(

@@ -9,7 +9,7 @@ import Wire
 struct Page: Equatable, Sendable {
     /// The key of the first row.
     let firstKey: [UInt8]
-    /// A keyed hash of the rows, by which the next backup recognizes them without reading them.
+    /// A keyed hash of the rows, by which the next backup recognizes them.
     let digest: BlobID
     /// The blobs of `RowChange`s, oldest first.
     let layers: [BlobID]

@@ -29,7 +29,11 @@ package struct RepositoryPrune {
         let names = try await self.repository.backupNames()
         let blobs = try await BlobIndex(of: self.repository)
         // This is first, so that old backups aren't deleted in favour of unreadable ones.
-        let needed = try await self.neededBlobs(of: names.suffix(count), in: blobs)
+        var needed = try await self.neededBlobs(of: names.suffix(1), in: blobs)
+        guard needed.allSatisfy(blobs.contains) else {
+            throw .damaged("the newest backup lacks some of its data; create another one first")
+        }
+        needed.formUnion(try await self.neededBlobs(of: names.suffix(count).dropLast(), in: blobs))
         for name in names.dropLast(count) {
             try await self.remove("\(RepositoryFormat.backups)/\(name)")
             self.summary.deletedBackups.append(name)
@@ -100,14 +104,14 @@ package struct RepositoryPrune {
             let start = BlobIndex.headerBytes(of: path) ?? 0
             var rest = try await self.repository.read(path, start..<start + blobs.packBytes[pack])[
                 ...]
-            guard rest.count == blobs.packBytes[pack] else {
-                throw .damaged("\(path) is truncated")
-            }
             for entry in entries {
                 let sealed = rest.prefix(Int(entry.sealedBytes))
                 rest.removeFirst(sealed.count)
                 guard needed.contains(entry.id), blobs.locations[entry.id]?.pack == UInt32(pack)
                 else { continue }
+                guard sealed.count == entry.sealedBytes else {
+                    throw .damaged("\(path) is truncated")
+                }
                 try await writer.add(PackWriter.Blob(id: entry.id, sealed: Array(sealed)))
             }
         }

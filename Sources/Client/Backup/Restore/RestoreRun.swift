@@ -25,7 +25,7 @@ package struct RestoreRun: Sendable {
     let cluster: ClusterClient
     let environment: any Environment
     let chunks: ChunkWriter
-    private let source: String
+    private let name: String
     /// Whether to restore without the chunks that are damaged, instead of failing.
     package var skipsDamaged = false
 
@@ -43,8 +43,11 @@ package struct RestoreRun: Sendable {
         self.chunks = ChunkWriter(
             environment: environment, cluster: cluster, counters: StoreCounters(MetricsRegistry()))
         let digest = reader.backup.groups.reduce(0) { $0 ^ $1.applied.digest }
-        self.source = "\(reader.backup.name) \(digest) \(build)"
+        self.name = "\(reader.backup.name) \(digest) \(build)"
     }
+
+    /// A run that may skip chunks neither continues nor counts as one that may not.
+    private var source: String { self.name + (self.skipsDamaged ? " partial" : "") }
 
     var deadline: Instant { self.environment.now + Self.callTimeout }
 

@@ -26,6 +26,9 @@ extension BackupCommand {
                 throw .refused("\(error); run this again to continue")
             }
         }
+        if self.options.flag("skip-damaged") {
+            ErrorLine.note("'holdfast backup verify' lists all chunks that any run has skipped")
+        }
         guard let totals else {
             return OutputLine.write("backup \(reader.backup.name) is already restored")
         }
