@@ -22,7 +22,8 @@ extension ClusterStatus {
                 .map { "node \($0.id) is \($0.state == .down ? "down" : "still joining")" }
         case .linkBroken: self.brokenLinks
         case .nearlyFull: self.onEachNode(Self.fullDisks)
-        case .copiesMissing: self.missingCopies
+        case .copiesMissing:
+            self.missingCopies + self.onEachNode { $0.hasLostChunks ? ["has lost its chunks"] : [] }
         case .replicaDamaged: self.onEachNode { $0.groups.compactMap(Self.damage) }
         case .clockSkew: self.onEachNode(Self.clockSkew)
         case .certificateExpiring: self.onEachNode { $0.certificates.compactMap(Self.expiry) }
@@ -32,11 +33,13 @@ extension ClusterStatus {
                 return count == 0 ? [] : ["found \(Self.counted(count, "corrupt chunk"))"]
             }
         case .backupTooOld:
-            self.backup.flatMap { backup in
-                backup.ageSeconds > backup.maxAgeSeconds
-                    ? ["it was made \(Self.span(backup.ageSeconds)) ago"] : nil
-            } ?? []
+            self.oldBackup + self.onEachNode { $0.isBackupFailing ? ["could not create one"] : [] }
         }
+    }
+
+    private var oldBackup: [String] {
+        guard let backup, backup.ageSeconds > backup.maxAgeSeconds else { return [] }
+        return ["it was made \(Self.span(backup.ageSeconds)) ago"]
     }
 
     private func onEachNode(_ findings: (NodeReport) -> [String]) -> [String] {
@@ -52,7 +55,7 @@ extension ClusterStatus {
     }
 
     private var unreadableData: [String] {
-        var details: [String] = []
+        var details = self.onEachNode { $0.lacksMasterKey ? ["has the wrong master.keys"] : [] }
         let lost = self.repairs.chunksWithoutCopy
         if lost > 0 { details.append("no intact copy is known of \(Self.counted(lost, "chunk"))") }
         let down = self.nodes.count {

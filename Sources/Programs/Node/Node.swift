@@ -96,7 +96,7 @@ package final class Node: Sendable {
 
         let status = MemberStatus(
             startup, cluster: cluster, peers: peers, meta: meta, store: store, janitor: janitor,
-            readiness: edge?.health ?? HealthEndpoints(cluster))
+            isRefilling: hasLostChunks, readiness: edge?.health ?? HealthEndpoints(cluster))
         router.serve(status: status)
         self.admin = try await startup.startAdmin(status) { await access.blocks.purge() }
         (self.janitor, self.status) = (janitor, status)
@@ -104,7 +104,7 @@ package final class Node: Sendable {
         (self.loop, self.logger) = (startup.loop, startup.logger)
         (self.peers, self.cluster, self.access) = (peers, cluster, access)
         (self.meta, self.store, self.edge) = (meta, store, edge)
-        self.backups = startup.scheduleBackups(meta, cluster)
+        self.backups = startup.scheduleBackups(meta, cluster, status)
         self.diskFailureRecoveries = recoveries
     }
 

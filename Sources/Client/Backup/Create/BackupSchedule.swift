@@ -1,3 +1,4 @@
+import Catalog
 import ClusterClient
 import Cryptography
 import IORuntime
@@ -26,9 +27,12 @@ package struct BackupSchedule: Sendable {
     ///
     /// The destination decides, not the cluster's record. So nodes that share one take turns, and a
     /// backup to another place doesn't postpone this one.
+    ///
+    /// - Parameter didCheck: Receives whether each round has failed.
     package func run(
         cluster: ClusterClient, id: ClusterID, masterKeys: @Sendable () -> MasterKeyRing,
-        environment: any Environment, logger: Logger
+        environment: any Environment, logger: Logger,
+        didCheck: (_ hasFailed: Bool) -> Void = { _ in }
     ) async {
         guard let location = self.location else { return }
         let period = min(self.interval / 4, Self.checkPeriod)
@@ -42,9 +46,11 @@ package struct BackupSchedule: Sendable {
                     masterKeys: masterKeys(), environment: environment)
                 run.report = { logger.debug("backup in progress", ["progress": $0]) }
                 try await self.performIfDue(run, logger)
+                didCheck(false)
             } catch {
                 guard error != .busy, !Task.isCancelled else { continue }
                 logger.error("scheduled backup failed", ["reason": "\(error)"])
+                didCheck(true)
                 pause = min(self.interval, Self.failurePause)
             }
         }
@@ -72,8 +78,23 @@ package struct BackupSchedule: Sendable {
     }
 
     private func isDue(_ run: BackupRun) async throws(BackupError) -> Bool {
-        let oldest = BackupRecord.name(at: run.cluster.clock.time + self.interval * -1)
         let names = try await run.storage.list("\(run.id)/\(RepositoryFormat.backups)")
-        return !names.contains { BackupRecord.isName($0) && $0 > oldest }
+        if names.isEmpty, run.storage is DirectoryStorage, run.cluster.backupStatus?.interval != nil
+        {
+            throw .storage(
+                "\(run.storage.location) has none of the earlier backups. Mount its disk, or start "
+                    + "a new history there with `holdfast backup create`")
+        }
+        guard names.contains(where: BackupRecord.isName) else { return true }
+        do throws(BackupError) {
+            let repository = try await Repository.open(
+                run.storage, of: run.id, masterKeys: run.masterKeys, environment: run.environment)
+            let age = run.cluster.clock.time - (try await repository.backup().time)
+            // A backup that a wrong clock has dated in the future must not postpone the next one.
+            return age >= self.interval || age < Self.checkPeriod * -1
+        } catch {
+            guard error.isDamage else { throw error }
+            return true
+        }
     }
 }
