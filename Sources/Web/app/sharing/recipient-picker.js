@@ -35,7 +35,9 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
             if (signal.aborted) return;
             // The field works without suggestions, and `resolve` reports errors.
             const found = await find(input.value.trim(), signal).catch(() => []);
-            if (!signal.aborted) show(found.filter(entry => !exclude(entry)));
+            // With nothing left to choose, the list would only cover the rest of the form.
+            const isComplete = found.length === 1 && found[0].name === input.value;
+            if (!signal.aborted) show(isComplete ? [] : found.filter(entry => !exclude(entry)));
         }, typingPauseMilliseconds);
     }
 

@@ -15,7 +15,7 @@ export class UsersView {
     #refresh;
     #grid;
     #users = [];
-    #field = element("input", {type: "search", placeholder: "Search users", "aria-label": "Search users",
+    #field = element("input", {type: "search", placeholder: "Search", "aria-label": "Search users",
         oninput: () => this.#show()});
 
     constructor({user, refresh}) {
@@ -25,14 +25,15 @@ export class UsersView {
             label: "Users",
             columns: [
                 {key: "name", title: "User", cell: user => element("div", {class: "names"},
-                    element("span", {}, user.display_name ? `${user.display_name} (${user.username})` : user.username),
-                    element("small", {}, [describe(user), usage(user), lastSignIn(user)].join(" · ")))},
+                    element("span", {}, user.display_name ? `${user.username} (${user.display_name})` : user.username),
+                    element("small", {}, [describe(user), usage(user), user.last_sign_in_at && lastSignIn(user)]
+                        .filter(Boolean).join(" · ")))},
                 {key: "email", title: "Email", cell: user => element("span", {},
-                    user.email + (user.email && !user.email_confirmed ? " (unconfirmed)" : ""))},
+                    (user.email && !user.email_confirmed ? "Unconfirmed: " : "") + user.email)},
                 {key: "user", title: "Role", cell: describe},
                 {key: "two-factor", title: "Two-factor", cell: user => user.two_factor ? "On" : "Off"},
-                {key: "usage", title: "Storage", cell: usage},
-                {key: "sign-in", title: "Last sign-in", cell: lastSignIn},
+                {key: "storage-used", title: "Storage", cell: usage},
+                {key: "modified", title: "Last sign-in", cell: lastSignIn},
             ],
             preview: () => icon("user"),
             onMenu: ([user], place) => openMenu(this.#menuItems(user), place),
