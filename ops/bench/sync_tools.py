@@ -203,7 +203,7 @@ class Holdfast(ClusterClient):
 
 class PutGet(ClusterClient):
     def push(self):
-        self.call(self.a, HOLDFAST, "put", "--quiet", self.a.folder, "ada/")
+        self.call(self.a, HOLDFAST, "put", "--quiet", f"{self.a.folder}/.", "ada/")
         self.call(self.b, HOLDFAST, "get", "--quiet", "ada", self.b.folder)
 
 

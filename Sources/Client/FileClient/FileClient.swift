@@ -4,7 +4,7 @@
 //
 // Start with `FileClient` and its extensions in Transfers/. `ObjectClient` speaks S3, `DriveClient`
 // speaks the files API, and both send their requests through `EdgeClient`, which retries them.
-// Caches/ downloads through a cache node, by signed URL.
+// Paths/ interprets the paths that users type. Caches/ downloads through a cache node.
 
 import Cryptography
 import IORuntime
@@ -31,8 +31,6 @@ package final class FileClient: Sendable {
     /// The uploads in progress that read from a pipe, by upload ID.
     let streamedUploads = Mutex<[String: MultipartUpload]>([:])
     let edges: EdgeClient
-    /// The user's drive names, cached by `located`.
-    private let driveNames = Mutex<[String]?>(nil)
 
     /// Creates a client. `security` is required for `https://` edges.
     package init(
@@ -69,25 +67,6 @@ package final class FileClient: Sendable {
 
     /// The sizes of all bodies so far, as they were on the wire.
     package var traffic: (sentBytes: UInt64, receivedBytes: UInt64) { self.edges.line.traffic }
-
-    /// Returns the path with its `home` resolved.
-    package func located(_ path: RemotePath) async throws(FileClientError) -> RemotePath {
-        guard let drives, path.home == .bucket, !path.bucket.isEmpty else { return path }
-        let names: [String]
-        if let known = self.driveNames.withLock({ $0 }) {
-            names = known
-        } else {
-            names = try await drives.names()
-            self.driveNames.withLock { $0 = names }
-        }
-        var located = path
-        if names.first == path.bucket {
-            located.home = .ownDrive
-        } else if names.contains(path.bucket) {
-            located.home = .sharedDrive
-        }
-        return located
-    }
 
     /// Closes idle connections.
     package func close() { self.edges.close() }

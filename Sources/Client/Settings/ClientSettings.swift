@@ -40,8 +40,8 @@ package struct ClientSettings: Sendable {
         if let jobs = try sources.number("jobs", in: FileClientOptions.jobsRange) {
             checked.jobs = jobs
         }
-        if let mebibytes = try sources.number("part-mib", in: Self.partMebibytesRange) {
-            checked.partBytes = UInt64(mebibytes) << 20
+        if let bytes = try sources.size("part-mib", mebibytes: Self.partMebibytesRange) {
+            checked.partBytes = (bytes >> 20) << 20
         }
         let minLimit = FileClientOptions.minBandwidthLimit
         checked.maxUploadBytesPerSecond = try sources.rate("upload-limit", atLeast: minLimit)

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Parses long options (`--name value`, `--name=value`, flags) and positional operands.
+/// Parses long options (`--name value`, `--name=value`, flags), short flags and operands.
 package struct OptionParser: Sendable {
     /// Whether an option takes no value, one value, or several.
     package enum Kind: Equatable, Sendable {
@@ -12,6 +12,7 @@ package struct OptionParser: Sendable {
     }
 
     private let kinds: [String: Kind]
+    private let shortFlags: [Character: String]
     private let operandCounts: ClosedRange<Int>
     /// The name of the operands in error messages, such as `BUCKET/KEY`.
     private let operandName: String
@@ -20,13 +21,14 @@ package struct OptionParser: Sendable {
     ///
     /// - Parameters:
     ///   - flags: Options without a value.
+    ///   - shortFlags: The short forms of flags, which can be combined as in `-rf`.
     ///   - values: Options with a value.
     ///   - lists: Options with a value that can be repeated.
     ///   - operands: The allowed number of operands.
     ///   - operandName: The name of the operands in error messages.
     package init(
-        flags: [String] = [], values: [String] = [], lists: [String] = [],
-        operands: ClosedRange<Int> = 0...0, operandName: String = ""
+        flags: [String] = [], shortFlags: [Character: String] = [:], values: [String] = [],
+        lists: [String] = [], operands: ClosedRange<Int> = 0...0, operandName: String = ""
     ) {
         var kinds: [String: Kind] = [:]
         for name in flags { kinds[name] = .flag }
@@ -35,7 +37,9 @@ package struct OptionParser: Sendable {
         invariant(
             kinds.count == flags.count + values.count + lists.count,
             "each option is declared only once")
+        invariant(shortFlags.values.allSatisfy(flags.contains), "each letter stands for a flag")
         self.kinds = kinds
+        self.shortFlags = shortFlags
         self.operandCounts = operands
         self.operandName = operandName
     }
@@ -62,8 +66,16 @@ package struct OptionParser: Sendable {
                 parsed.operands.append(word)
                 continue
             }
-            guard word.hasPrefix("--") else { throw .unknown(word, nearest: nil) }
-            try self.take(word.dropFirst(2), &rest, into: &parsed)
+            if word.hasPrefix("--") {
+                try self.take(word.dropFirst(2), &rest, into: &parsed)
+                continue
+            }
+            for letter in word.dropFirst() {
+                guard let name = self.shortFlags[letter] else {
+                    throw .unknown(word, nearest: self.nearest(to: String(word.dropFirst())))
+                }
+                parsed.flags.insert(name)
+            }
         }
         try self.checkCount(of: parsed.operands)
         return parsed
@@ -75,7 +87,7 @@ package struct OptionParser: Sendable {
         let parts = word.splitBytes(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = String(parts[0])
         guard let kind = self.kinds[name] else {
-            throw .unknown("--" + name, nearest: self.nearest(to: name).map { "--" + $0 })
+            throw .unknown("--" + name, nearest: self.nearest(to: name))
         }
         guard kind == .list || !parsed.isGiven(name) else { throw .repeated("--" + name) }
         switch kind {
@@ -95,6 +107,10 @@ package struct OptionParser: Sendable {
         }
     }
 
+    private func nearest(to name: String) -> String? {
+        Suggestion.nearest(to: name, among: self.kinds.keys.sorted()).map { "--" + $0 }
+    }
+
     private func checkCount(of operands: [String]) throws(OptionError) {
         if operands.count < self.operandCounts.lowerBound {
             throw .missingOperand(self.operandName)
@@ -102,28 +118,6 @@ package struct OptionParser: Sendable {
         if operands.count > self.operandCounts.upperBound {
             throw .unexpectedOperand(operands[self.operandCounts.upperBound])
         }
-    }
-
-    /// Returns the closest declared name within an edit distance of two, breaking ties by name.
-    private func nearest(to name: String) -> String? {
-        let distances = self.kinds.keys.sorted().map { ($0, Self.distance($0, name)) }
-        return distances.filter { $0.1 <= 2 }.min { $0.1 < $1.1 }?.0
-    }
-
-    /// Returns the Levenshtein distance.
-    private static func distance(_ a: String, _ b: String) -> Int {
-        let b = Array(b)
-        var row = Array(0...b.count)
-        for (i, letter) in a.enumerated() {
-            var diagonal = row[0]
-            row[0] = i + 1
-            for j in b.indices {
-                let replaced = diagonal + (letter == b[j] ? 0 : 1)
-                diagonal = row[j + 1]
-                row[j + 1] = min(replaced, row[j] + 1, row[j + 1] + 1)
-            }
-        }
-        return row[b.count]
     }
 }
 
@@ -175,7 +169,7 @@ extension OptionError: CustomStringConvertible {
         switch self {
         case .helpRequested: "help requested"
         case .unknown(let option, let nearest):
-            "unknown option '\(option)'" + (nearest.map { "; did you mean '\($0)'?" } ?? "")
+            "unknown option '\(option)'" + Suggestion.question(nearest)
         case .repeated(let option): "option '\(option)' cannot be used more than once"
         case .missingValue(let option): "option '\(option)' requires a value"
         case .unexpectedValue(let option): "option '\(option)' takes no value"

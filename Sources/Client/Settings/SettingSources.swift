@@ -104,18 +104,30 @@ package struct SettingSources: Sendable {
         return seconds
     }
 
+    /// Returns a size in bytes, or `nil` if it is unset. A number without a unit is in MiB.
+    ///
+    /// - Throws: `SettingsError.notANumber` or `.malformed` unless the size is in `range`.
+    package func size(
+        _ name: String, mebibytes range: ClosedRange<Int>
+    ) throws(SettingsError) -> UInt64? {
+        guard let found = self.find(name), Int(found.value) == nil else {
+            return try self.number(name, in: range).map { UInt64($0) << 20 }
+        }
+        let (low, high) = (UInt64(range.lowerBound), UInt64(range.upperBound))
+        guard let bytes = SizeText.parse(found.value), (low << 20...high << 20) ~= bytes else {
+            throw .malformed(
+                found.origin, value: found.value, expected: "a size from \(low)MiB to \(high)MiB")
+        }
+        return bytes
+    }
+
     /// Returns a rate such as `500K` or `1.5M` in bytes per second, or `nil` if it is unset or
-    /// `off`. As in curl, the suffixes are powers of 1,024.
+    /// `off`.
     ///
     /// - Throws: `SettingsError.malformed` if it is malformed or below `minimum`.
     package func rate(_ name: String, atLeast minimum: UInt64) throws(SettingsError) -> UInt64? {
         guard let found = self.find(name), found.value != "off" else { return nil }
-        let digits = found.value.prefix { $0.isNumber || $0 == "." }
-        let units: [String: Double] = ["": 1, "K": 0x1p10, "M": 0x1p20, "G": 0x1p30]
-        guard let number = Double(digits),
-            let unit = units[found.value.dropFirst(digits.count).uppercased()],
-            let rate = UInt64(exactly: (number * unit).rounded()), rate >= minimum
-        else {
+        guard let rate = SizeText.parse(found.value), rate >= minimum else {
             throw .malformed(
                 found.origin, value: found.value,
                 expected: "bytes per second, such as 500K or 2M, at least \(minimum >> 10)K; or off"

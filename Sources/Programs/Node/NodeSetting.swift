@@ -53,7 +53,7 @@ package struct NodeSetting: Sendable {
         ) { sources throws(SettingsError) in try sources.number(name, in: range).map { Value($0) } }
     }
 
-    /// A size that is given in MiB and stored in bytes.
+    /// A size that is given in MiB or with a unit, and stored in bytes, rounded down to whole MiB.
     static func mebibytes<Value: BinaryInteger & Sendable>(
         _ name: String, _ range: ClosedRange<Int>, _ path: Path<Value>, _ help: String
     ) -> Self {
@@ -61,11 +61,11 @@ package struct NodeSetting: Sendable {
             name, "MIB", "\(range.lowerBound) to \(range.upperBound)", path, help,
             format: { "\($0 >> 20)" }
         ) { sources throws(SettingsError) in
-            try sources.number(name, in: range).map { Value($0) << 20 }
+            try sources.size(name, mebibytes: range).map { Value($0 >> 20) << 20 }
         }
     }
 
-    /// A size with a binary unit, for what may be too large to state in MiB.
+    /// A size with a unit, for what may be too large to state in MiB.
     static func size(_ name: String, _ path: Path<Int>, _ help: String) -> Self {
         let units = [("T", 40), ("G", 30), ("M", 20)]
         let range = "a number with M, G or T"
@@ -78,12 +78,10 @@ package struct NodeSetting: Sendable {
         ) { sources throws(SettingsError) in
             guard let found = sources.find(name) else { return nil }
             if found.value == "0" { return 0 }
-            let digits = found.value.prefix { $0.isASCII && $0.isNumber }
-            let unit = found.value.dropFirst(digits.count)
-            guard let count = Int(digits), count < 1 << 22,
-                let (_, shift) = units.first(where: { unit == $0.0 || unit == $0.0 + "iB" })
+            guard let bytes = SizeText.parse(found.value), Int(found.value) == nil,
+                (1 << 20..<1 << 62).contains(bytes)
             else { throw .malformed(found.origin, value: found.value, expected: range) }
-            return count << shift
+            return Int(bytes >> 20) << 20
         }
     }
 

@@ -26,7 +26,7 @@ extension NodeSettingGroup {
         precedence. The systemd unit reads variables from `/etc/default/holdfast`. Restart the node
         to apply a change.
 
-        Sizes are binary: `1G` is 1024 MiB. A duration has a unit: `90s`, `15m`, `6h` or `7d`.
+        Sizes take units: `1G` is 1024 MiB, and `1GB` is 1000 MB. Durations need one: `90s`, `7d`.
 
         """ + Self.all.map(\.referenceSection).joined()
     }

@@ -4,12 +4,12 @@ import Settings
 
 enum CatCommand {
     static let subcommand = Subcommand(
-        name: "cat", summary: "write objects to standard output",
+        name: "cat", summary: "write files to standard output",
         help: """
-            Usage: holdfast cat BUCKET/KEY…
+            Usage: holdfast cat PATH…
 
-            Write objects to standard output. If an edge fails, the download continues from
-            the next one. Each checksum is verified at the end of its object, so discard the
+            Write files to standard output. If an edge fails, the download continues from
+            the next one. Each checksum is verified at the end of its file, so discard the
             output if the command fails. For example:
 
               holdfast cat logs/today.gz | zcat | grep error
@@ -19,25 +19,23 @@ enum CatCommand {
 
             """,
         parser: ClientCommand.parser(
-            values: ["version"], operands: 1...Int.max, operandName: "BUCKET/KEY"),
+            values: ["version"], operands: 1...Int.max, operandName: "PATH"),
         run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let paths = try await ClientCommand.paths(options.operands, client)
             // The ID of a shared file is a complete path, although it looks like a bucket.
             if let bucket = paths.first(where: { $0.isBucket && $0.home != .sharedDrive }) {
-                throw .usage("\(bucket) is a bucket; expected BUCKET/KEY")
+                throw .usage("\(bucket) is a drive or bucket; expected a file")
             }
             let version = options.value("version")
             guard version == nil || paths.count == 1 else {
                 throw .usage("option '--version' requires a single object")
             }
-            if let version,
-                let file = try await ClientCommand.driveFile(options.operands[0], client)
-            {
+            if let version, paths[0].home != .bucket {
                 throw CommandError.failed(
-                    "\(file.path): --version only works in buckets. In a drive, restore the "
+                    "\(paths[0]): --version only works in buckets. In a drive, restore the "
                         + "version first, which keeps the current one: holdfast versions restore "
-                        + "\(file.path) --version \(version)")
+                        + "\(paths[0]) --version \(version)")
             }
             do throws(FileClientError) {
                 for path in paths {

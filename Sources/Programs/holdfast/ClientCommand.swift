@@ -15,13 +15,15 @@ enum ClientCommand {
         """
 
     static let filterOptions = ["include", "exclude"]
+    static let recursiveFlags: [Character: String] = ["r": "recursive", "R": "recursive"]
 
     static func parser(
-        flags: [String] = [], values: [String] = [], lists: [String] = [],
-        operands: ClosedRange<Int>, operandName: String
+        flags: [String] = [], shortFlags: [Character: String] = [:], values: [String] = [],
+        lists: [String] = [], operands: ClosedRange<Int>, operandName: String
     ) -> OptionParser {
         OptionParser(
-            flags: flags, values: values + ClientSettings.optionNames, lists: lists,
+            flags: flags, shortFlags: shortFlags, values: values + ClientSettings.optionNames,
+            lists: lists,
             operands: operands, operandName: operandName)
     }
 
@@ -98,14 +100,43 @@ enum ClientCommand {
                 + "precedence; unset HOLDFAST_KEY")
     }
 
-    /// Looks up a path in a drive. Returns `nil` for a path in a bucket, or if the client uses an
-    /// access key.
-    static func driveFile(
-        _ path: String, _ client: FileClient
-    ) async throws(CommandError) -> DriveFile? {
-        do throws(FileClientError) { return try await client.drives?.find(path) } catch {
-            throw .transfer(error)
+    /// Runs requests, and reports their failure as the command's.
+    static func request<Value>(
+        _ work: () async throws(FileClientError) -> Value
+    ) async throws(CommandError) -> Value {
+        do throws(FileClientError) { return try await work() } catch { throw .transfer(error) }
+    }
+
+    /// Runs `work` for each operand. As in coreutils, a failure is reported and the others
+    /// continue.
+    ///
+    /// - Returns: The exit status of the first failure, or success.
+    /// - Throws: An error that would affect all operands.
+    static func forEach<Operand>(
+        _ operands: some Sequence<Operand>, _ work: (Operand) async throws(FileClientError) -> Void
+    ) async throws(FileClientError) -> Int32 {
+        var status: Int32?
+        for operand in operands {
+            do throws(FileClientError) { try await work(operand) } catch {
+                guard !error.isFatal else { throw error }
+                ErrorLine.write(error.description)
+                status = status ?? ExitStatus.of(error)
+            }
         }
+        return status ?? ExitStatus.success
+    }
+
+    /// Returns what exists at a local path, following symbolic links.
+    static func kind(
+        ofLocal path: String, _ environment: RealEnvironment
+    ) async throws(FileClientError) -> CopyTarget.Kind {
+        let files = environment.files
+        do throws(FileError) {
+            let status = try await environment.blocking(.disk) { () throws(FileError) in
+                try files.status(path)
+            }
+            return status.map { $0.isDirectory ? .folder : .file } ?? .missing
+        } catch { throw .file(error) }
     }
 
     private static func security(
@@ -139,28 +170,27 @@ enum ClientCommand {
                 + "\(RemotePath.keyLimitBytes) bytes")
     }
 
-    /// Parses the path of an object, rejecting a bare bucket name.
-    static func object(_ text: String) throws(CommandError) -> RemotePath {
-        let path = try Self.path(text)
-        guard !path.isBucket else { throw .usage("\(text) is a bucket; expected BUCKET/KEY") }
-        return path
-    }
-
-    /// Parses paths, and resolves which of them are in drives.
+    /// Resolves paths. With an access key they start with a bucket; for a session, see
+    /// `PathResolver`.
     static func paths(
         _ texts: some Sequence<String>, _ client: FileClient
     ) async throws(CommandError) -> [RemotePath] {
         var paths: [RemotePath] = []
+        if let drives = client.drives {
+            do throws(FileClientError) {
+                var resolver = try await PathResolver(drives)
+                for text in texts { paths.append(try await resolver.resolve(text)) }
+            } catch { throw .transfer(error) }
+            return paths
+        }
         for text in texts {
             let path = try Self.path(text)
-            guard path.home != .sharedDrive || client.drives != nil else {
+            guard path.home != .sharedDrive else {
                 throw .usage(
                     "\(text) is a shared path, which requires a session; run holdfast login and "
                         + "unset HOLDFAST_KEY")
             }
-            do throws(FileClientError) { paths.append(try await client.located(path)) } catch {
-                throw .transfer(error)
-            }
+            paths.append(path)
         }
         return paths
     }

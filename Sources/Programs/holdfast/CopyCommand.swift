@@ -1,18 +1,21 @@
 import FileClient
 import IORuntime
-import Primitives
 import Settings
 
 enum CopyCommand {
     static let copy = Subcommand(
-        name: "cp", summary: "copy, move and rename objects and folders",
+        name: "cp", summary: "copy, move and rename files and folders",
         help: """
-            Usage: holdfast cp SRC… DST         (both are BUCKET[/PREFIX])
+            Usage: holdfast cp SRC… DST
 
-            Copy the object SRC and everything in the folder SRC/, within a bucket or to
-            another one, which is created if necessary. The copy is done on the server, and
-            within a bucket it uses no extra space. An object becomes DST, or DST/NAME if
-            DST is a bucket or ends in /. Objects in SRC/ keep their paths below DST.
+            Copy files and folders on the server. As with cp -r, they go into DST if it is a
+            folder; otherwise DST is the name of the copy. SRC/. means a folder's contents.
+            Missing folders are created. See also holdfast help paths.
+
+            In buckets, copy the object SRC and everything in the folder SRC/. An object
+            becomes DST, or DST/NAME if DST is a bucket or ends in /. Objects in SRC/ keep
+            their paths below DST. An access key creates the bucket if necessary. A copy
+            within a bucket uses no extra space.
 
               --include PATTERN  copy only matching objects; see holdfast help patterns
               --exclude PATTERN  skip matching objects
@@ -21,18 +24,18 @@ enum CopyCommand {
 
             """,
         parser: ClientCommand.parser(
-            flags: ["quiet"], lists: ClientCommand.filterOptions, operands: 2...Int.max,
-            operandName: "SRC… DST"),
+            flags: ["quiet", "recursive"], shortFlags: ClientCommand.recursiveFlags,
+            lists: ClientCommand.filterOptions, operands: 2...Int.max, operandName: "SRC… DST"),
         run: { options, environment async throws(CommandError) in
             try await CopyCommand.run(options, environment, verb: "copied", removing: false)
         })
 
     static let move = Subcommand(
-        name: "mv", summary: "copy, move and rename objects and folders",
+        name: "mv", summary: "copy, move and rename files and folders",
         help: """
-            Usage: holdfast mv SRC… DST         (both are BUCKET[/PREFIX])
+            Usage: holdfast mv SRC… DST
 
-            Move or rename files and folders. Within a drive, this is a rename. In buckets,
+            Move files and folders into the folder DST, or rename SRC to DST. In buckets,
             each object is copied as by holdfast cp and then deleted, unless it has changed
             in the meantime, so concurrent writes aren't lost. After an interruption, each
             object is in at least one of the two places; run the command again to resume.
@@ -53,69 +56,32 @@ enum CopyCommand {
             try await CopyCommand.run(options, environment, verb: "moved", removing: true)
         })
 
-    /// Copies or moves whole files and folders in drives. A move within a drive copies no data, and
-    /// keeps versions and shares.
-    ///
-    /// - Returns: The exit status, or `nil` if the request must be carried out object by object.
-    private static func transferInDrives(
-        _ options: ParsedOptions, _ sources: [RemotePath], to destination: RemotePath,
-        _ client: FileClient, verb: String, removing: Bool
-    ) async throws(CommandError) -> Int32? {
-        guard let drives = client.drives, destination.home != .bucket,
-            sources.allSatisfy({ $0.home != .bucket }),
-            // A trailing slash means the folder's contents, not the folder.
-            !sources.contains(where: \.isFolder)
-        else { return nil }
-        let path = destination.description
-        let isPlace = path.hasByteSuffix("/") || destination.isBucket
-        let folder = String(path.withoutTrailingSlash)
-        do throws(FileClientError) {
-            var present: DriveFile?
-            do throws(FileClientError) { present = try await drives.find(folder) } catch .refused {}
-            var files: [DriveFile] = []
-            for source in sources { files.append(try await drives.existing(source.description)) }
-            // A rename that only changes case finds the file itself.
-            if removing, files.count == 1, files.first?.id == present?.id { present = nil }
-            // Merging a folder into an existing one is done object by object.
-            let hasFolder = files.contains(where: \.isFolder)
-            guard !hasFolder || files.count == 1 && present == nil else { return nil }
-            let isInside = !hasFolder && (present?.isFolder == true || isPlace)
-            for file in files {
-                if !removing, !isInside, file.id == present?.id {
-                    throw .copyOntoItself(file.remotePath)
-                }
-                let target = isInside ? "\(folder)/\(file.name)" : folder
-                if !removing {
-                    try await drives.copy(file, to: target)
-                } else {
-                    try await drives.move(file, to: target)
-                }
-            }
-            if !options.flag("quiet") {
-                let what = hasFolder ? "folder" : "file"
-                Terminal.write("\(verb) \(TransferText.counted(files.count, what))\n", to: .errors)
-            }
-        } catch { throw .transfer(error) }
-        return ExitStatus.success
-    }
-
     static func run(
         _ options: ParsedOptions, _ environment: RealEnvironment, verb: String, removing: Bool
     ) async throws(CommandError) -> Int32 {
         let client = try await ClientCommand.client(options, environment)
         let filter = try ClientCommand.filter(options)
-        let destination = try await ClientCommand.path(options.operands.last ?? "", client)
-        let sources = try await ClientCommand.paths(options.operands.dropLast(), client)
-        let plans = sources.map { CopyPlan(from: $0, to: destination) }
-        guard plans.count == 1 || destination.isBucket || destination.isFolder else {
-            throw .usage("\(destination) must end in / when there is more than one SRC")
-        }
-        let isFiltered = ClientCommand.filterOptions.contains(where: options.isGiven)
-        if !isFiltered,
-            let status = try await Self.transferInDrives(
-                options, sources, to: destination, client, verb: verb, removing: removing)
-        {
-            return status
+        let paths = try await ClientCommand.paths(options.operands, client)
+        let (sources, destination) = (paths.dropLast(), paths[paths.count - 1])
+        var plans: [CopyPlan] = []
+        var status = ExitStatus.success
+        if let drives = client.drives, paths.allSatisfy({ $0.home != .bucket }) {
+            status = try await ClientCommand.request { () async throws(FileClientError) in
+                let copy = try await DriveCopy(
+                    drives, to: destination, sourceCount: sources.count, removing: removing,
+                    isFiltered: !filter.choosesAll)
+                return try await ClientCommand.forEach(zip(options.operands, sources)) {
+                    source async throws(FileClientError) in
+                    let item = try await DriveItem(source.1, typedAs: source.0, drives)
+                    if let plan = try await copy.run(item) { plans.append(plan) }
+                }
+            }
+            guard !plans.isEmpty else { return status }
+        } else {
+            guard sources.count == 1 || destination.isBucket || destination.isFolder else {
+                throw .usage("\(destination) must end in / when there is more than one SRC")
+            }
+            plans = sources.map { CopyPlan(from: $0, to: destination) }
         }
         let progress = TransferProgress(searches: plans.count)
         let display = ProgressDisplay(verb, progress, isQuiet: options.flag("quiet"), environment)
@@ -127,6 +93,6 @@ enum CopyCommand {
                     report: display.report)
             }
         }
-        return display.exitStatus
+        return status == ExitStatus.success ? display.exitStatus : status
     }
 }

@@ -6,11 +6,11 @@ enum DiskUsageCommand {
     static let subcommand = Subcommand(
         name: "du", summary: StatCommand.subcommand.summary,
         help: """
-            Usage: holdfast du [BUCKET[/PREFIX]]
+            Usage: holdfast du [PATH]
 
-            Show the total size and number of objects in a bucket or the folder PREFIX/, and
-            in each subfolder, with the total last. Without BUCKET, show every bucket. Sizes
-            are logical sizes, before compression and replication.
+            Show the total size and number of files in a folder and in each subfolder, with
+            the total last. Without PATH, show your drive, or with an access key, every
+            bucket. Sizes are logical sizes, before compression and replication.
 
               --depth N          folder levels to show, 0 to 64 (default 1)
               --bytes            print exact sizes in bytes
@@ -20,10 +20,11 @@ enum DiskUsageCommand {
             """,
         parser: ClientCommand.parser(
             flags: ["bytes", "json"], values: ["depth"], operands: 0...1,
-            operandName: "BUCKET[/PREFIX]"),
+            operandName: "PATH"),
         run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
-            let path = try await ClientCommand.paths(options.operands, client).first
+            let texts = options.operands.isEmpty && client.drives != nil ? ["."] : options.operands
+            let path = try await ClientCommand.paths(texts, client).first
             let depth: Int
             do throws(SettingsError) {
                 depth =

@@ -64,9 +64,9 @@ struct DriveLinkCommand {
     ) async throws(CommandError) -> Int32 {
         let terms = try await Self.terms(options, environment)
         let found: DriveFile?
-        do throws(FileClientError) { found = try await drives.find(self.path) } catch {
-            throw .transfer(error)
-        }
+        do throws(FileClientError) {
+            found = try await drives.find(try await drives.resolve(self.path).description)
+        } catch { throw .transfer(error) }
         guard let file = found else {
             throw .usage(
                 "\(self.path) is not in a drive that you can access; links to buckets require an "

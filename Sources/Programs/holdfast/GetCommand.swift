@@ -4,17 +4,18 @@ import Settings
 
 enum GetCommand {
     static let subcommand = Subcommand(
-        name: "get", summary: "download objects into a directory",
+        name: "get", summary: PutCommand.subcommand.summary,
         help: """
-            Usage: holdfast get BUCKET[/PREFIX] DIR
+            Usage: holdfast get SRC… [DST]
 
-            Download the object PREFIX and everything in the folder PREFIX/ into DIR, and
-            verify the checksums. PREFIX/a/b becomes DIR/a/b; nothing is written outside
-            DIR. Each file is renamed into place when complete, replacing an existing one.
-            To resume an interrupted download, run it again; see holdfast help resume.
+            Download files and folders to DST, by default the current directory. As with
+            cp -r, they go into DST if it is a directory; otherwise DST is the name of the
+            copy. SRC/. means a folder's contents. See also holdfast help paths and resume.
+            In a bucket, DST is always a directory, and BUCKET/PREFIX/a/b becomes DST/a/b.
 
-            If DIR is empty, a drive's small files are downloaded as one archive, without
-            checksums unless you pass --verify.
+            Each file is verified and then renamed into place, replacing an existing one.
+            Into an empty directory, a drive's small files are downloaded as one archive,
+            without checksums unless you pass --verify.
 
               --include PATTERN  download only matching objects; see holdfast help patterns
               --exclude PATTERN  skip matching objects
@@ -28,34 +29,50 @@ enum GetCommand {
 
             """,
         parser: ClientCommand.parser(
-            flags: ["quiet", "sync", "skip-same", "skip-unchanged", "verify"],
-            lists: ClientCommand.filterOptions,
-            operands: 2...2, operandName: "BUCKET[/PREFIX] DIR"),
+            flags: ["quiet", "recursive", "sync", "skip-same", "skip-unchanged", "verify"],
+            shortFlags: ClientCommand.recursiveFlags, lists: ClientCommand.filterOptions,
+            operands: 1...Int.max, operandName: "SRC"),
         run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
-            let path = try await ClientCommand.path(options.operands[0], client)
-            let directory = options.operands[1]
+            var sources = options.operands
+            let destination = sources.count > 1 ? sources.removeLast() : "."
+            let paths = try await ClientCommand.paths(sources, client)
             var wanted = TransferOptions()
             wanted.filter = try ClientCommand.filter(options)
             ClientCommand.readChecks(options, into: &wanted)
             wanted.keepsTimes = options.flag("skip-unchanged")
             wanted.syncs = options.flag("sync")
-            let transfer = wanted
-            guard !directory.isEmpty else { throw .usage("DIR must not be empty") }
-            guard directory != "-" else {
+            guard !destination.isEmpty else { throw .usage("DST must not be empty") }
+            guard destination != "-" else {
                 throw .usage(
                     "cannot download to '-'; use holdfast cat for standard output, or ./- for a "
-                        + "directory of that name")
+                        + "file of that name")
             }
-            let progress = TransferProgress()
+            let progress = TransferProgress(searches: paths.count)
             let display = ProgressDisplay(
                 "downloaded", progress, isQuiet: options.flag("quiet"), environment)
+            var status = ExitStatus.success
             try await ClientCommand.runTransfer(client, environment, display) {
                 () async throws(FileClientError) in
-                try await client.get(
-                    path, into: directory, options: transfer, progress: progress,
-                    report: display.report)
+                let kind = try await ClientCommand.kind(ofLocal: destination, environment)
+                let target = try CopyTarget(destination, kind, sourceCount: paths.count)
+                status = try await ClientCommand.forEach(zip(sources, paths)) {
+                    source async throws(FileClientError) in
+                    let (text, path) = source
+                    guard let drives = client.drives, path.home != .bucket else {
+                        return try await client.get(
+                            path, into: destination, options: wanted, progress: progress,
+                            report: display.report)
+                    }
+                    let item = try await DriveItem(path, typedAs: text, drives)
+                    if target.changesOnRepeat(item.name, isFolder: item.file.isFolder) {
+                        display.resume(withContentsOf: text)
+                    }
+                    try await client.get(
+                        item, to: target, options: wanted, progress: progress,
+                        report: display.report)
+                }
             }
-            return display.exitStatus
+            return status == ExitStatus.success ? display.exitStatus : status
         })
 }

@@ -6,7 +6,7 @@ struct HelpTopic: Sendable {
     let text: String
 
     static let all: [HelpTopic] =
-        [.connection, .drives, .syncing, .patterns, .resume, .json] + Self.nodeSettings
+        [.connection, .paths, .drives, .syncing, .patterns, .resume, .json] + Self.nodeSettings
         + [.masterKeys, .certificates, .signers, .exitStatus]
 
     private static let connection = HelpTopic(
@@ -37,13 +37,39 @@ struct HelpTopic: Sendable {
 
             """)
 
+    private static let paths = HelpTopic(
+        name: "paths",
+        text: """
+            After holdfast login, paths are relative to your drive. The folder / holds all
+            your drives and buckets, and what is shared with you; holdfast ls / lists it.
+
+              photos/a.jpg  ./photos/a.jpg    in your drive
+              /design/logo.svg                in the drive or bucket called design
+              /bob:1k9x/plans                 in a folder that is shared with you, by its ID
+
+            You can omit the / before an ID or a name that holdfast ls / shows. Your
+            username always means your drive. Any other name is refused if your drive also
+            has an item with that name, or if it is a drive that you haven't accepted. Write
+            / or ./ then, and in scripts.
+
+            put, get, cp and mv place their sources as cp -r does. They also create missing
+            folders, and put and get merge a folder into a DST of the same name:
+
+              holdfast put a.txt docs/        docs/a.txt
+              holdfast put photos backup      backup/photos if backup exists, else backup
+              holdfast put photos photos      photos, however often you run it
+              holdfast put photos/. backup    the contents of photos, in backup
+
+            With an access key, every path is BUCKET[/KEY]. With a session, only
+            holdfast mkdir --bucket creates a bucket.
+
+            """)
+
     private static let drives = HelpTopic(
         name: "drives",
         text: """
-            A drive holds the files of a user or team. After holdfast login, paths start
-            with the drive's name: ada/photos/a.jpg. For a folder that is shared with you,
-            use the ID that holdfast ls shows: bob:1k9x/plans. put, get, ls, cat, cp, mv,
-            rm, stat and du work as they do on buckets. See also trash, versions, share,
+            A drive holds the files of a user or team. After holdfast login, commands start
+            in your own; see holdfast help paths, and the commands trash, versions, share,
             team and audit. Public links work without an account:
 
               holdfast link PATH               create a link to a file or folder
@@ -91,7 +117,8 @@ struct HelpTopic: Sendable {
         name: "resume",
         text: """
             To resume a put or get that was interrupted by Ctrl-C, a crash or a network
-            failure, run the same command again.
+            failure, run the same command again. If it copied a folder to a new DST with
+            another name, write SRC/. this time, or the folder would go into DST.
 
             In a drive, files over 1 MiB are compared with what the other side has: the
             data of an interrupted run, and the file that is replaced. Only the rest is

@@ -27,12 +27,14 @@ enum Holdfast {
         if ["help", "--help", "-h"].contains(name) {
             guard let topic = words.first else { Self.exit(help: Self.help) }
             guard let text = Self.help(of: topic) else {
-                Self.exit(usage: "unknown command or help topic '\(topic)'")
+                let advice = Self.advice(for: topic, besides: HelpTopic.all.map(\.name))
+                Self.exit(usage: "unknown command or help topic '\(topic)'" + advice)
             }
             Self.exit(help: text)
         }
         guard let command = Subcommand.all.first(where: { $0.name == name }) else {
-            Self.exit(usage: "unknown command '\(name)'")
+            Self.exit(
+                usage: "unknown command '\(name)'" + Self.advice(for: name, besides: ["help"]))
         }
         let options: ParsedOptions
         do throws(OptionError) { options = try command.parser.parse(Array(words)) } catch {
@@ -72,6 +74,19 @@ enum Holdfast {
             }
         }
         return rows
+    }
+
+    /// What other programs call our commands.
+    private static let synonyms = [
+        "upload": "put", "download": "get", "list": "ls", "find": "search", "copy": "cp",
+        "move": "mv", "rename": "mv", "delete": "rm", "remove": "rm", "rmdir": "rm",
+    ]
+
+    /// Suggests a command, or one of `others`, for an unknown word.
+    private static func advice(for word: String, besides others: [String]) -> String {
+        let names = Subcommand.all.map(\.name) + others
+        return Suggestion.question(
+            Self.synonyms[word] ?? Suggestion.nearest(to: word, among: names))
     }
 
     private static func help(of name: String) -> String? {

@@ -22,7 +22,7 @@ enum LinkCommand {
                                  name before the ? of the URL
               --network CIDR     allow only clients in 203.0.113.7 or 203.0.113.0/24
               --current          allow only the object's current version
-              --max-mib N        the maximum upload size, for --method PUT
+              --max-mib N        the maximum upload size for PUT, in MiB or such as 5GB
               --count N          create N links, for KEY00000000 and so on. To omit the
                                  host: holdfast link --list KEY N --bucket BUCKET
             \(ClientCommand.optionsHelp)
@@ -259,8 +259,8 @@ enum LinkOptions {
             }
             wanted.startsInSeconds =
                 try sources.seconds("starts", in: LinkTerms.expiresRange) ?? 0
-            if let mebibytes = try sources.number("max-mib", in: Self.bodyMebibytesRange) {
-                wanted.bodyLimitBytes = UInt64(mebibytes) << 20
+            if let bytes = try sources.size("max-mib", mebibytes: Self.bodyMebibytesRange) {
+                wanted.bodyLimitBytes = bytes
             }
         } catch {
             throw .settings(error)

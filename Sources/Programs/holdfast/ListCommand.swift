@@ -5,45 +5,55 @@ import Settings
 
 enum ListCommand {
     static let subcommand = Subcommand(
-        name: "ls", summary: "list buckets or objects",
+        name: "ls", summary: "list folders; find files by name",
         help: """
-            Usage: holdfast ls [BUCKET[/PREFIX]]
+            Usage: holdfast ls [-lhR] [PATH…]
 
-            Without BUCKET, list buckets and, after holdfast login, drives and what is
-            shared with you. With BUCKET, list the objects whose keys start with PREFIX:
-            time (UTC), size in bytes and key. Keys that contain a further / are grouped
-            into folders.
+            List files and folders, by default those in your drive. holdfast ls / lists your
+            drives, your buckets and what is shared with you. See also holdfast help paths.
 
-              --recursive        list all objects instead of grouping them into folders
-              --human            print human-readable sizes, such as 1.2 MB
+            For BUCKET[/PREFIX], list the objects whose keys start with PREFIX, always with
+            time and size. Keys that contain a further / are grouped into folders. With an
+            access key and no PATH, list the buckets.
+
+              -l, --long         also print the time (UTC) and the size in bytes
+              -lh, --human       print sizes such as 1.2 MB
+              -R, --recursive    list the files in all subfolders
+              -a, --all          no effect: names that start with a dot are always listed
               --json             print one JSON object per line; see holdfast help json
             \(ClientCommand.optionsHelp)
 
             """,
         parser: ClientCommand.parser(
-            flags: ["recursive", "human", "json"], operands: 0...1,
-            operandName: "BUCKET[/PREFIX]"),
+            flags: ["long", "human", "recursive", "all", "json"],
+            shortFlags: ["l": "long", "h": "human", "R": "recursive", "a": "all"],
+            operands: 0...Int.max, operandName: "PATH"),
         run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
-            let path = try await ClientCommand.paths(options.operands, client).first
-            let list = ObjectList(isJSON: options.flag("json"), isHuman: options.flag("human"))
-            do throws(FileClientError) {
-                let isWritten: Bool
-                if let path {
-                    isWritten = try await list.show(
-                        path, client, delimiter: options.flag("recursive") ? nil : "/")
-                } else {
-                    let buckets = try await client.objects.buckets()
-                    // Inherited drives are already listed as buckets.
-                    let places = try await (client.drives?.sharedItems() ?? []).filter { place in
-                        !buckets.contains { $0.name == place.path }
-                    }
-                    isWritten = list.show(buckets) && list.show(places)
+            let list = ObjectList(
+                isJSON: options.flag("json"), isHuman: options.flag("human"),
+                isLong: options.flag("long") || options.flag("human"),
+                isRecursive: options.flag("recursive"))
+            let texts =
+                options.operands.isEmpty ? [client.drives == nil ? "/" : "."] : options.operands
+            guard texts != ["/"] else {
+                let isWritten = try await ClientCommand.request {
+                    () async throws(FileClientError) in
+                    try await list.showRoot(client)
                 }
                 return isWritten ? ExitStatus.success : ExitStatus.failure
-            } catch {
-                throw CommandError.transfer(error)
             }
+            let paths = try await ClientCommand.paths(texts, client)
+            var isWritten = true
+            let status = try await ClientCommand.request { () async throws(FileClientError) in
+                try await ClientCommand.forEach(zip(texts, paths)) {
+                    operand async throws(FileClientError) in
+                    guard isWritten else { return }
+                    isWritten = try await list.show(
+                        operand.1, typedAs: operand.0, hasHeading: texts.count > 1, client)
+                }
+            }
+            return isWritten ? status : ExitStatus.failure
         })
 }
 
@@ -58,9 +68,11 @@ enum ListTime {
 }
 
 /// Writes listings to standard output. Each method returns false if the output is closed.
-private struct ObjectList {
+struct ObjectList {
     let isJSON: Bool
     let isHuman: Bool
+    var isLong: Bool
+    var isRecursive = false
 
     private static let sizeColumns = 14
 
@@ -75,7 +87,17 @@ private struct ObjectList {
         let etag: String
     }
 
-    func show(_ buckets: [ListedBucket]) -> Bool {
+    /// Lists the buckets, drives and shared items.
+    func showRoot(_ client: FileClient) async throws(FileClientError) -> Bool {
+        let buckets = try await client.objects.buckets()
+        // Inherited drives are already listed as buckets.
+        let places = try await (client.drives?.sharedItems() ?? []).filter { place in
+            !buckets.contains { $0.name == place.path }
+        }
+        return self.show(buckets) && self.show(places)
+    }
+
+    private func show(_ buckets: [ListedBucket]) -> Bool {
         let lines = buckets.map { bucket in
             self.isJSON
                 ? JSONLine.text(JSONLine.Bucket(bucket: bucket.name, created: bucket.created))
@@ -92,7 +114,7 @@ private struct ObjectList {
     }
 
     /// Prints the path first, in the form that other commands accept.
-    func show(_ places: [SharedItem]) -> Bool {
+    private func show(_ places: [SharedItem]) -> Bool {
         let lines = places.map { place in
             guard !self.isJSON else {
                 return JSONLine.text(
@@ -109,15 +131,51 @@ private struct ObjectList {
         return Terminal.write(lines.joined(), to: .output)
     }
 
+    /// Lists one operand.
     func show(
-        _ path: RemotePath, _ client: FileClient, delimiter: String?
+        _ path: RemotePath, typedAs text: String, hasHeading: Bool, _ client: FileClient
+    ) async throws(FileClientError) -> Bool {
+        guard let drives = client.drives, path.home != .bucket else {
+            var list = self
+            list.isLong = true
+            return try await list.showKeys(path, omitting: "", client)
+        }
+        let item = try await DriveItem(path, typedAs: text, drives)
+        let file = item.file
+        guard file.isFolder else {
+            let object = RemoteObject(
+                key: item.path.key, sizeBytes: file.sizeBytes, lastModified: file.updated, etag: "")
+            return Terminal.write(self.line(object, as: text), to: .output)
+        }
+        if hasHeading, !self.isJSON { OutputLine.write("\(TransferText.printable(text)):") }
+        guard !self.isJSON, !self.isRecursive else {
+            let prefix = item.path.folderPrefix
+            return try await self.showKeys(item.path.with(key: prefix), omitting: prefix, client)
+        }
+        var cursor: String?
+        repeat {
+            let page = try await drives.children(ofFolder: file.id, after: cursor, about: text)
+            cursor = page.next
+            let lines = page.files.map { self.line($0, as: $0.name) }
+            guard Terminal.write(lines.joined(), to: .output) else { return false }
+        } while cursor != nil
+        return true
+    }
+
+    /// Lists the keys that start with `path.key`. Except in JSON, they are shown without `prefix`.
+    private func showKeys(
+        _ path: RemotePath, omitting prefix: String, _ client: FileClient
     ) async throws(FileClientError) -> Bool {
         var token: String?
         repeat {
-            let page = try await client.objects.list(path, delimiter: delimiter, after: token)
+            let page = try await client.objects.list(
+                path, delimiter: self.isRecursive ? nil : "/", after: token)
             token = page.next
             let folders = page.commonPrefixes.map { (key: $0, line: self.line(folder: $0)) }
-            let objects = page.objects.map { (key: $0.key, line: self.line($0)) }
+            let objects = page.objects.filter { $0.key != prefix }.map { object in
+                let name = Substring(object.key.utf8.dropFirst(prefix.utf8.count))
+                return (key: object.key, line: self.line(object, as: String(name)))
+            }
             let entries = (folders + objects).sorted {
                 $0.key.utf8.lexicographicallyPrecedes($1.key.utf8)
             }
@@ -128,25 +186,31 @@ private struct ObjectList {
 
     private func line(folder: String) -> String {
         self.isJSON
-            ? JSONLine.text(Folder(folder: folder))
-            : Self.line(date: "", size: "folder", key: folder)
+            ? JSONLine.text(Folder(folder: folder)) : self.line(time: "", bytes: nil, name: folder)
     }
 
-    private func line(_ object: RemoteObject) -> String {
+    private func line(_ object: RemoteObject, as name: String) -> String {
         guard !self.isJSON else {
             return JSONLine.text(
                 Object(
                     key: object.key, sizeBytes: object.sizeBytes,
                     lastModified: object.lastModified, etag: object.etag))
         }
-        let size = self.isHuman ? TransferText.size(object.sizeBytes) : "\(object.sizeBytes)"
-        return Self.line(date: ListTime.text(object.lastModified), size: size, key: object.key)
+        return self.line(time: object.lastModified, bytes: object.sizeBytes, name: name)
     }
 
-    private static func line(date: String, size: String, key: String) -> String {
-        Self.padded(date, to: ListTime.columns, atStart: false) + "  "
-            + Self.padded(size, to: Self.sizeColumns, atStart: true)
-            + "  \(TransferText.printable(key))\n"
+    /// Returns a line of text for a file or folder. A folder's size is that of its contents.
+    func line(_ file: DriveFile, as name: String) -> String {
+        self.line(
+            time: file.updated, bytes: file.sizeBytes, name: file.isFolder ? name + "/" : name)
+    }
+
+    private func line(time: String, bytes: UInt64?, name: String) -> String {
+        let end = TransferText.printable(name) + "\n"
+        guard self.isLong else { return end }
+        let size = bytes.map { self.isHuman ? TransferText.size($0) : "\($0)" } ?? "folder"
+        return Self.padded(ListTime.text(time), to: ListTime.columns, atStart: false) + "  "
+            + Self.padded(size, to: Self.sizeColumns, atStart: true) + "  " + end
     }
 
     private static func padded(_ text: String, to columns: Int, atStart: Bool) -> String {

@@ -48,7 +48,7 @@ enum LocksCommand {
         _ options: ParsedOptions, _ drives: DriveClient
     ) async throws(FileClientError) -> String {
         var lines: [Line] = []
-        for lock in try await drives.locks(of: drives.existing(options.operands[0])) {
+        for lock in try await drives.locks(of: drives.file(named: options.operands[0])) {
             let path = try await drives.existing(lock.fileID).path
             if options.flag("break") { try await drives.release(lock, at: path) }
             lines.append(Line(id: lock.id, path: path, user: lock.user, expires: lock.expires))

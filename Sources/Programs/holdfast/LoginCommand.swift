@@ -7,23 +7,23 @@ import Settings
 /// `holdfast login` and `holdfast logout`: manage the session saved on this machine.
 enum LoginCommand {
     static let subcommand = Subcommand(
-        name: "login", summary: "sign in to your drive, or sign out",
+        name: "login", summary: "sign in, sign out, and show who is signed in",
         help: """
             Usage: holdfast login URL[,URL…] --username NAME [OPTIONS]
 
-            Sign in at an edge, such as https://files.example.com. put, get, ls, cat, cp,
-            mv, rm, stat and du then work on your drive, whose paths start with NAME:
+            Sign in at an edge, such as https://files.example.com. put, get, ls and the
+            other commands then start in your drive:
 
-              holdfast put photos NAME/photos
+              holdfast put report.pdf documents/
 
             With several URLs, commands fail over from one edge to the next. Without a URL,
             HOLDFAST_EDGES is used. An access key (HOLDFAST_KEY) takes precedence over the
-            session. See also holdfast help drives.
+            session. See also holdfast help paths.
 
             Sensitive commands such as team delete prompt for the password again if you
             signed in more than ten minutes ago. Scripts can pass it on standard input.
 
-              --username NAME       your username
+              --username NAME       your username or email address
               --password-file FILE  read the password from the first line of FILE instead
                                     of prompting
               --code CODE           your two-factor authentication code, instead of a prompt
@@ -51,31 +51,34 @@ enum LoginCommand {
             }
             let security = try ClientCommand.security(
                 edges.first(where: \.isSecure) ?? edges[0], authorities: authorities)
-            func token(code: String?) async throws(FileClientError) -> String {
-                try await SignIn.token(
+            typealias Session = (token: String, username: String)
+            func signIn(code: String?) async throws(FileClientError) -> Session {
+                try await SignIn.session(
                     for: username, password: password, code: code, label: "command line", at: edges,
                     environment, loop: environment.loops[0], security: security)
             }
-            let session: String
+            let session: Session
             do throws(FileClientError) {
                 let code = options.value("code")
-                do throws(FileClientError) { session = try await token(code: code) } catch {
+                do throws(FileClientError) { session = try await signIn(code: code) } catch {
                     guard code == nil, SignIn.asksForCode(error),
                         let typed = await Self.secret("code: ", environment)
                     else { throw error }
-                    session = try await token(code: typed)
+                    session = try await signIn(code: typed)
                 }
             } catch { throw .transfer(error) }
             let list = edges.map(\.description).joined(separator: ",")
-            var lines = ["edges = \(list)", "user = \(username)", "token = \(session)"]
+            var lines = [
+                "edges = \(list)", "user = \(session.username)", "token = \(session.token)",
+            ]
             if let ca { lines.append("ca = \(InitCommand.absolute(ca))") }
             try await Self.write(lines, to: file, environment)
-            Terminal.write("signed in as \(username)\n", to: .output)
+            Terminal.write("signed in as \(session.username)\n", to: .output)
             return ExitStatus.success
         })
 
     static let logout = Subcommand(
-        name: "logout", summary: "sign in to your drive, or sign out",
+        name: "logout", summary: LoginCommand.subcommand.summary,
         help: """
             Usage: holdfast logout
 

@@ -18,6 +18,8 @@ final class ProgressDisplay: Sendable {
         var isEnded = false
         /// The first error that was reported.
         var error: FileClientError?
+        /// The source folder, if repeating the command wouldn't resume it.
+        var folder: String?
     }
 
     private static let barInterval: Duration = .milliseconds(200)
@@ -74,12 +76,22 @@ final class ProgressDisplay: Sendable {
 
     /// Warns if the transfer found no files, which may be a mistake in the arguments.
     func warnIfNoFiles() {
-        guard !self.isQuiet, self.progress.counts.files == 0 else { return }
-        self.say("nothing to do: no files were found, or all were excluded")
+        guard !self.isQuiet, self.progress.counts.files == 0, self.progress.counts.isTotalKnown
+        else { return }
+        self.say("no files were found, or all were excluded")
     }
 
     /// Describes what the next run can resume, or `nil` if there is nothing.
-    var resumeHint: String? { TransferText.resumeHint(self.progress.counts) }
+    var resumeHint: String? {
+        let counts = self.progress.counts
+        guard let folder = self.state.withLock({ $0.folder }),
+            counts.filesDone + counts.filesUnchanged < counts.files
+        else { return TransferText.resumeHint(counts) }
+        return "to resume, run the command again with '\(folder.withoutTrailingSlash)/.' as SRC"
+    }
+
+    /// Makes the hint name a folder's contents; see `CopyTarget.changesOnRepeat`.
+    func resume(withContentsOf folder: String) { self.state.withLock { $0.folder = folder } }
 
     var exitStatus: Int32 {
         ExitStatus.of(self.progress.counts, first: self.state.withLock { $0.error })

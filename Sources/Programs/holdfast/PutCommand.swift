@@ -4,16 +4,19 @@ import Settings
 
 enum PutCommand {
     static let subcommand = Subcommand(
-        name: "put", summary: "upload files and folders",
+        name: "put", summary: "upload and download files and folders",
         help: """
-            Usage: holdfast put SRC… BUCKET[/PREFIX]
-                   holdfast put - BUCKET/KEY            upload standard input
+            Usage: holdfast put SRC… [DST]
+                   holdfast put - DST            upload standard input
 
-            Upload files and the contents of folders, creating the bucket if necessary. A
-            folder's files go to PREFIX/…, without the folder's own name. A file goes to
-            PREFIX/NAME, or to PREFIX itself if it is the only SRC and PREFIX doesn't end
-            in /. Symbolic links, special files and empty folders are skipped. To resume an
-            interrupted upload, run it again; see holdfast help resume.
+            Upload files and folders to DST, by default your drive. As with cp -r, they go
+            into DST if it is a folder; otherwise DST is the name of the copy. SRC/. means a
+            folder's contents. Missing folders are created, and symbolic links and special
+            files are skipped. See also holdfast help paths, and holdfast help resume.
+
+            In a bucket, DST is BUCKET[/PREFIX], and an access key creates the bucket if
+            necessary. A folder's files go to PREFIX/…, without the folder's own name. A
+            file goes to PREFIX/NAME, or to PREFIX if it is alone and PREFIX has no final /.
 
               --include PATTERN  upload only matching files; see holdfast help patterns
               --exclude PATTERN  skip matching files
@@ -25,13 +28,17 @@ enum PutCommand {
 
             """,
         parser: ClientCommand.parser(
-            flags: ["quiet", "skip-same", "skip-unchanged", "verify"],
-            lists: ClientCommand.filterOptions,
-            operands: 2...Int.max, operandName: "SRC… BUCKET[/PREFIX]"),
+            flags: ["quiet", "recursive", "skip-same", "skip-unchanged", "verify"],
+            shortFlags: ClientCommand.recursiveFlags, lists: ClientCommand.filterOptions,
+            operands: 1...Int.max, operandName: "SRC"),
         run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
-            let destination = try await ClientCommand.path(options.operands.last ?? "", client)
-            let sources = Array(options.operands.dropLast())
+            var sources = options.operands
+            guard sources.count > 1 || client.drives != nil else {
+                throw .usage("missing argument BUCKET[/PREFIX]")
+            }
+            var destination = try await ClientCommand.path(
+                sources.count > 1 ? sources.removeLast() : ".", client)
             if sources == ["-"] {
                 return try await Self.putInput(destination, options, client, environment)
             }
@@ -39,25 +46,49 @@ enum PutCommand {
             wanted.filter = try ClientCommand.filter(options)
             ClientCommand.readChecks(options, into: &wanted)
             wanted.keepsTimes = true
-            let transfer = wanted
             let progress = TransferProgress()
             let display = ProgressDisplay(
                 "uploaded", progress, isQuiet: options.flag("quiet"), environment)
             try await ClientCommand.runTransfer(client, environment, display) {
                 () async throws(FileClientError) in
+                if let drives = client.drives, destination.home != .bucket {
+                    wanted.keepsFolders = wanted.filter.choosesAll
+                    wanted.keepsFolderNames = try await Self.goInto(
+                        destination, sources, drives, display, environment)
+                    if wanted.keepsFolderNames {
+                        destination = destination.with(key: destination.folderPrefix)
+                    }
+                }
                 try await client.put(
-                    sources, to: destination, options: transfer, progress: progress,
+                    sources, to: destination, options: wanted, progress: progress,
                     report: display.report)
             }
             return display.exitStatus
         })
+
+    /// Returns whether the sources go into the destination, instead of taking its name.
+    private static func goInto(
+        _ destination: RemotePath, _ sources: [String], _ drives: DriveClient,
+        _ display: ProgressDisplay, _ environment: RealEnvironment
+    ) async throws(FileClientError) -> Bool {
+        let target = try CopyTarget(
+            destination.description, try await drives.kind(of: destination),
+            sourceCount: sources.count)
+        guard sources.count == 1 else { return true }
+        let name = CopyTarget.name(of: sources[0])
+        let isFolder = try await ClientCommand.kind(ofLocal: sources[0], environment) == .folder
+        if target.changesOnRepeat(name, isFolder: isFolder) {
+            display.resume(withContentsOf: sources[0])
+        }
+        return try target.contains(name, isFolder: isFolder, resumes: !destination.isBucket)
+    }
 
     private static func putInput(
         _ object: RemotePath, _ options: ParsedOptions, _ client: FileClient,
         _ environment: RealEnvironment
     ) async throws(CommandError) -> Int32 {
         guard !object.isBucket, !object.isFolder else {
-            throw .usage("\(object): uploading standard input requires a full BUCKET/KEY")
+            throw .usage("\(object): uploading standard input requires a file name")
         }
         for name in ["skip-same", "skip-unchanged", "verify"] + ClientCommand.filterOptions
         where options.isGiven(name) {

@@ -4,33 +4,39 @@ import Settings
 
 enum RemoveCommand {
     static let subcommand = Subcommand(
-        name: "rm", summary: "delete objects, folders and buckets",
+        name: "rm", summary: "create folders; delete files and folders",
         help: """
-            Usage: holdfast rm BUCKET/KEY… [--recursive] [--versions]
+            Usage: holdfast rm [-rf] PATH…
 
-            Delete objects without prompting. A missing object is not an error. BUCKET alone
-            deletes an empty bucket. In a drive, deleted items go to the trash. In a bucket,
-            they can only be restored if versioning is enabled; see holdfast help versions.
+            Move files to the trash, without prompting; see holdfast trash --help.
 
-              --recursive        also delete everything in the folder KEY/; with BUCKET
-                                 alone, delete the bucket and everything in it
-              --versions         with --recursive, also delete all old versions
+            In a bucket, objects can only be restored if versioning is enabled, and a
+            missing object is not an error. BUCKET alone deletes an empty bucket.
+
+              -r, --recursive    delete folders and their contents; with BUCKET alone,
+                                 delete the bucket and everything in it
+              -f, --force        ignore files that don't exist
+              --versions         with -r in a bucket, also delete all old versions
               --quiet            print only errors
             \(ClientCommand.optionsHelp)
 
             """,
         parser: ClientCommand.parser(
-            flags: ["recursive", "versions", "quiet"], operands: 1...Int.max,
-            operandName: "BUCKET/KEY"),
+            flags: ["recursive", "force", "versions", "quiet"],
+            shortFlags: ["r": "recursive", "R": "recursive", "f": "force"], operands: 1...Int.max,
+            operandName: "PATH"),
         run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
-            let paths = try await ClientCommand.paths(options.operands, client)
-            let progress = TransferProgress(searches: paths.count)
+            let all = try await ClientCommand.paths(options.operands, client)
             let removesVersions = options.flag("versions")
-            if removesVersions, let drive = paths.first(where: { $0.home == .sharedDrive }) {
+            if removesVersions, let drive = all.first(where: { $0.home != .bucket }) {
                 throw .usage(
                     "\(drive): --versions only works in buckets; see holdfast trash --help")
             }
+            let status = try await Self.trash(all, options, client)
+            let paths = all.filter { $0.home == .bucket }
+            guard !paths.isEmpty else { return status }
+            let progress = TransferProgress(searches: paths.count)
             guard options.flag("recursive") else {
                 guard !removesVersions else {
                     throw .usage("option '--versions' requires --recursive")
@@ -40,7 +46,7 @@ enum RemoveCommand {
                 } catch {
                     throw CommandError.transfer(error)
                 }
-                return 0
+                return status
             }
             let display = ProgressDisplay(
                 "removed", noun: "item", progress, isQuiet: options.flag("quiet"), environment)
@@ -56,6 +62,28 @@ enum RemoveCommand {
                     }
                 }
             }
-            return display.exitStatus
+            return status == ExitStatus.success ? display.exitStatus : status
         })
+
+    /// Moves those of the operands that are in drives to the trash, and returns the exit status.
+    private static func trash(
+        _ paths: [RemotePath], _ options: ParsedOptions, _ client: FileClient
+    ) async throws(CommandError) -> Int32 {
+        guard let drives = client.drives else { return ExitStatus.success }
+        let operands = zip(options.operands, paths).filter { $0.1.home != .bucket }
+        for (text, _) in operands where CopyTarget.name(of: text) == nil {
+            throw .usage("refusing to remove '\(text)'")
+        }
+        return try await ClientCommand.request { () async throws(FileClientError) in
+            try await ClientCommand.forEach(operands) { operand async throws(FileClientError) in
+                do throws(FileClientError) {
+                    let item = try await DriveItem(operand.1, typedAs: operand.0, drives)
+                    guard !item.file.isFolder || options.flag("recursive") else {
+                        throw .isFolder(item.path)
+                    }
+                    try await drives.delete(item.file)
+                } catch .noSuchFile where options.flag("force") {}
+            }
+        }
+    }
 }

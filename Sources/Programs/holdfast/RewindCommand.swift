@@ -39,9 +39,7 @@ enum RewindCommand {
             }
             let drives = try await ClientCommand.drives(options, environment, for: "rewind")
             do throws(FileClientError) {
-                var path = options.operands.first
-                if path == nil { path = try await drives.names().first }
-                let folder = try await drives.existing(path ?? "")
+                let folder = try await drives.file(named: options.operands.first ?? ".")
                 let client = RewindClient(folder, drives)
                 if let time, options.flag("yes") {
                     try await client.rewind(to: time) {

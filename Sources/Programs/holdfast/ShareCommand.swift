@@ -125,16 +125,16 @@ struct ShareCommand {
             case .withMe: return self.write(try await drives.sharedWithMe())
             case .byMe: return self.write(try await drives.sharedByMe(), owner: nil)
             case .show(let path):
-                let file = try await drives.existing(path)
+                let file = try await drives.file(named: path)
                 return self.write(try await drives.grants(on: file), owner: file.owner)
             case .share(let path, let user, let role, let expires):
-                let file = try await drives.existing(path)
+                let file = try await drives.file(named: path)
                 try await drives.share(file, with: user, as: role, expires: expires)
                 return Self.say("\(user) now has the \(role) role on \(file.path)")
             case .answer(let name, let isAccepted):
                 return try await Self.answer(name, isAccepted: isAccepted, drives)
             case .revoke(let path, let user):
-                let file = try await drives.existing(path)
+                let file = try await drives.file(named: path)
                 let left = try await drives.unshare(file, from: user)
                 guard let other = left.first else {
                     return Self.say("\(user) has no access to \(file.path)")

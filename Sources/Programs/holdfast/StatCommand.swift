@@ -4,20 +4,20 @@ import Settings
 
 enum StatCommand {
     static let subcommand = Subcommand(
-        name: "stat", summary: "show details of objects, and the space used by folders",
+        name: "stat", summary: "show details of files, and the space used by folders",
         help: """
-            Usage: holdfast stat BUCKET[/KEY]…
+            Usage: holdfast stat PATH…
 
             Show the size, modification time, ETag, content type, checksums and headers of
-            each object, or the creation time of a bucket. If a path doesn't exist, the
-            others are still shown and the exit status is 4.
+            each file, the totals of a drive's folder, or the creation time of a bucket. If
+            a path doesn't exist, the others are still shown and the exit status is 4.
 
               --json             print one JSON object per line; see holdfast help json
             \(ClientCommand.optionsHelp)
 
             """,
         parser: ClientCommand.parser(
-            flags: ["json"], operands: 1...Int.max, operandName: "BUCKET[/KEY]"),
+            flags: ["json"], operands: 1...Int.max, operandName: "PATH"),
         run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let paths = try await ClientCommand.paths(options.operands, client)
@@ -64,7 +64,7 @@ private enum StatText {
         let lastModified: String
     }
 
-    /// Describes a shared folder or drive.
+    /// Describes a drive, or a folder in one.
     private static func text(of folder: DriveFile, isJSON: Bool) -> String {
         guard isJSON else {
             return Self.table([
@@ -84,7 +84,7 @@ private enum StatText {
     static func of(
         _ path: RemotePath, _ client: FileClient, isJSON: Bool
     ) async throws(FileClientError) -> String {
-        if path.home == .sharedDrive, let folder = try await client.drives?.find(path.description),
+        if path.home != .bucket, let folder = try await client.drives?.file(at: path),
             folder.isFolder
         {
             return Self.text(of: folder, isJSON: isJSON)

@@ -23,9 +23,11 @@ struct Subcommand: Sendable {
         GetCommand.subcommand,
         SyncCommand.subcommand,
         ListCommand.subcommand,
+        SearchCommand.subcommand,
         CatCommand.subcommand,
         CopyCommand.copy,
         CopyCommand.move,
+        MakeFolderCommand.subcommand,
         RemoveCommand.subcommand,
         VersionsCommand.subcommand,
         TrashCommand.subcommand,
@@ -37,6 +39,7 @@ struct Subcommand: Sendable {
         LocksCommand.subcommand,
         LoginCommand.subcommand,
         LoginCommand.logout,
+        WhoAmICommand.subcommand,
         StatusCommand.subcommand,
         LogLevelCommand.subcommand,
         ScrubCommand.subcommand,
@@ -81,7 +84,7 @@ enum ExitStatus {
     static func of(_ error: FileClientError) -> Int32 {
         if case .retriesExhausted = error { return Self.unavailable }
         if case .noSuchObject = error { return Self.notFound }
-        if case .isFolder = error { return Self.notFound }
+        if case .isFolder(let path) = error, path.home == .bucket { return Self.notFound }
         if case .noSuchVersion = error { return Self.notFound }
         if case .noVersionToRestore = error { return Self.notFound }
         if case .noSuchFile = error { return Self.notFound }
@@ -105,9 +108,10 @@ enum CommandError: Error, CustomStringConvertible {
     case failed(String)
 
     static func unknownCommand(_ word: String, of command: String, _ verbs: [String]) -> Self {
-        .usage(
-            "unknown command '\(word)' for 'holdfast \(command)'; expected one of: "
-                + verbs.joined(separator: ", "))
+        let advice =
+            Suggestion.nearest(to: word, among: verbs).map(Suggestion.question)
+            ?? "; expected one of: " + verbs.joined(separator: ", ")
+        return .usage("unknown command '\(word)' for 'holdfast \(command)'" + advice)
     }
 
     /// Reports an option that was passed to a command that doesn't use it.

@@ -11,9 +11,9 @@ struct TeamCommand {
                    holdfast team members TEAM [--json]
                    holdfast team add TEAM USER [--role viewer|uploader|editor|manager]
                    holdfast team remove TEAM USER
-                   holdfast team create TEAM [--quota BYTES]
+                   holdfast team create TEAM [--quota SIZE]
                    holdfast team rename TEAM DISPLAY-NAME
-                   holdfast team drive TEAM NAME [--quota BYTES]
+                   holdfast team drive TEAM NAME [--quota SIZE]
                    holdfast team delete TEAM --heir NAME | --heir nobody --yes
 
             A team has a drive of the same name, which its members see in holdfast ls. Team
@@ -24,7 +24,7 @@ struct TeamCommand {
               drive    create an additional drive for the team
               delete   delete the team permanently; its drives go to NAME, or are deleted
 
-              --quota BYTES      the drive's storage quota
+              --quota SIZE       the drive's storage quota
               --json             print one JSON object per line; see holdfast help json
 
             To share a folder with a team: holdfast share PATH --with TEAM

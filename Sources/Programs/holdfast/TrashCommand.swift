@@ -39,12 +39,14 @@ enum TrashCommand {
                     return try await TrashCommand.list(path, drives, isJSON: options.flag("json"))
                 case .restore(let name):
                     let file = try await drives.restore(
-                        try await drives.deleted(name), name: options.value("name"))
+                        try await drives.deleted(drives.resolve(name).description),
+                        name: options.value("name"))
                     Terminal.write("restored \(TransferText.printable(file.path))\n", to: .output)
                     return ExitStatus.success
                 case .purge(let name):
                     return try await TrashCommand.purge(
-                        try await drives.deleted(name), drives, isConfirmed: options.flag("yes"))
+                        try await drives.deleted(drives.resolve(name).description), drives,
+                        isConfirmed: options.flag("yes"))
                 case .empty:
                     guard options.flag("yes") else {
                         ErrorLine.write(
@@ -59,7 +61,7 @@ enum TrashCommand {
         })
 
     private enum Action {
-        case list(DrivePath?)
+        case list(String?)
         case restore(String)
         case purge(String)
         case empty
@@ -80,8 +82,10 @@ enum TrashCommand {
                 self = .empty
                 option = "yes"
             case let path:
-                guard words.count < 2 else { throw .usage("unexpected argument '\(words[1])'") }
-                self = .list(path.map { DrivePath($0) })
+                guard words.count < 2 else {
+                    throw .unknownCommand(words[0], of: "trash", TrashCommand.subcommand.verbs)
+                }
+                self = .list(path)
                 option = "json"
             }
             for name in ["json", "name", "yes"] where options.isGiven(name) && name != option {
@@ -100,8 +104,10 @@ enum TrashCommand {
     }
 
     private static func list(
-        _ path: DrivePath?, _ drives: DriveClient, isJSON: Bool
+        _ text: String?, _ drives: DriveClient, isJSON: Bool
     ) async throws(FileClientError) -> Int32 {
+        var path: DrivePath?
+        if let text { path = DrivePath(try await drives.resolve(text).description) }
         var isWritten = true
         try await drives.trash(below: path) { trashed in
             isWritten = Terminal.write(

@@ -12,12 +12,12 @@ struct UserCommand {
     static let subcommand = Subcommand(
         name: "user", summary: UserCommand.summary,
         help: """
-            Usage: holdfast user add NAME [--administrator] [--quota BYTES] [--adopt]
+            Usage: holdfast user add NAME [--administrator] [--quota SIZE] [--adopt]
                    holdfast user add|edit NAME [--display-name TEXT] [--email ADDRESS]
                    holdfast user list [--json]
                    holdfast user promote|demote|disable|enable|invite|reset NAME
                    holdfast user reset-two-factor|allow-buckets|deny-buckets NAME
-                   holdfast user quota NAME --quota BYTES|none
+                   holdfast user quota NAME --quota SIZE|none
                    holdfast user remove NAME --heir OTHER | --heir nobody --yes
                    holdfast user policy [--directory on|off] [--require-two-factor on|off]
 
@@ -33,7 +33,7 @@ struct UserCommand {
 
               --password-file FILE  read the password from FILE (default: generate one)
               --email ADDRESS       an address with which the user can sign in and be found
-              --quota BYTES         storage quota for files, buckets and unfinished uploads
+              --quota SIZE          storage quota for files, buckets and unfinished uploads
               --adopt               take over the existing access keys and buckets of NAME
 
             """,
@@ -182,8 +182,8 @@ struct UserCommand {
     /// Returns the quota in bytes, or `nil` if it is unlimited.
     static func quota(_ options: ParsedOptions) throws(CommandError) -> UInt64? {
         guard let text = options.value("quota"), text != "none" else { return nil }
-        guard let bytes = UInt64(text) else {
-            throw .usage("--quota: invalid value '\(text)': expected a number of bytes, or none")
+        guard let bytes = SizeText.parse(text) else {
+            throw .usage("--quota: invalid value '\(text)': expected a size such as 5GB, or none")
         }
         return bytes
     }

@@ -7,7 +7,7 @@ import Settings
 
 enum VerifyCommand {
     static let subcommand = Subcommand(
-        name: "verify", summary: "check the chunks of a running cluster or a stopped node",
+        name: "verify", summary: "check the chunks of a cluster or a stopped node",
         help: """
             Usage: holdfast verify DIR [--json]
 

@@ -86,12 +86,14 @@ struct VersionsCommand {
         _ options: ParsedOptions, in environment: RealEnvironment
     ) async throws(CommandError) -> Int32 {
         let client = try await ClientCommand.client(options, environment)
-        if let drives = client.drives,
-            let file = try await ClientCommand.driveFile(self.place, client)
-        {
-            return try await self.run(on: file, drives, options)
+        let path = try await ClientCommand.path(self.place, client)
+        guard let drives = client.drives, path.home != .bucket else {
+            return try await self.run(inBucket: path, client, options)
         }
-        return try await self.run(onBucketOf: client, options)
+        let file = try await ClientCommand.request { () async throws(FileClientError) in
+            try await drives.existing(path.description)
+        }
+        return try await self.run(on: file, drives, options)
     }
 
     // MARK: - Drives
@@ -143,15 +145,15 @@ struct VersionsCommand {
     // MARK: - Buckets
 
     private func run(
-        onBucketOf client: FileClient, _ options: ParsedOptions
+        inBucket path: RemotePath, _ client: FileClient, _ options: ParsedOptions
     ) async throws(CommandError) -> Int32 {
         guard self.verb != .delete else {
             throw .usage(
                 "versions delete only works in drives; in a bucket, use holdfast rm --versions")
         }
-        let path =
-            self.verb == .restore
-            ? try ClientCommand.object(self.place) : try ClientCommand.path(self.place)
+        guard self.verb != .restore || !path.isBucket else {
+            throw .usage("\(self.place) is a bucket; expected BUCKET/KEY")
+        }
         guard ![.enable, .suspend].contains(self.verb) || path.isBucket else {
             throw .usage("\(self.place) is not a bucket; versioning applies to a whole bucket")
         }

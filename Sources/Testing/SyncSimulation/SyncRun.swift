@@ -234,7 +234,7 @@ extension SyncRun {
         }
         let edges = self.cluster.machines.map { EdgeAddress(SimulatedClient.edge(of: $0)) }
         let process = self.cluster.clientMachine.environment
-        let token = try await SignIn.token(
+        let (token, _) = try await SignIn.session(
             for: name, password: Self.password, label: "simulation", at: edges, process,
             loop: process.loops[0], security: nil)
         return FileClientOptions(edges: edges, .session(Redacted(token)))

@@ -19,6 +19,23 @@ import Testing
         #expect(parsed.operands == ["box"])
     }
 
+    @Test func `short flags can be combined`() throws {
+        let parser = OptionParser(
+            flags: ["long", "human"], shortFlags: ["l": "long", "h": "human"])
+        let parsed = try parser.parse(["-lh"])
+        #expect(parsed.flag("long") && parsed.flag("human"))
+        #expect(throws: OptionError.helpRequested) { try parser.parse(["-h"]) }
+        #expect(throws: OptionError.unknown("-lx", nearest: nil)) { try parser.parse(["-lx"]) }
+        #expect(throws: OptionError.unknown("-long", nearest: "--long")) {
+            try parser.parse(["-long"])
+        }
+    }
+
+    @Test(arguments: [("sl", "ls"), ("PUT", "put"), ("serach", "search"), ("zz", nil)])
+    func `only a similar word is suggested`(word: String, nearest: String?) {
+        #expect(Suggestion.nearest(to: word, among: ["put", "ls", "search"]) == nearest)
+    }
+
     @Test func `two dashes end the options`() throws {
         let parsed = try self.parser.parse(["--quiet", "--", "--jobs", "-h"])
         #expect(parsed.operands == ["--jobs", "-h"])

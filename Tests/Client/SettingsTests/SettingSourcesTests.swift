@@ -154,7 +154,8 @@ import Testing
         }
         #expect(try limits("--upload-limit=500k", "--download-limit=1.5M") == [512_000, 3 << 19])
         #expect(try limits("--upload-limit=off", "--download-limit=9000") == [nil, 9_000])
-        for text in ["0", "7K", "-1M", "M", "1MB", "1..M", "99999999999999G"] {
+        #expect(try limits("--upload-limit=1MB", "--download-limit=1MiB") == [1_000_000, 1 << 20])
+        for text in ["0", "7K", "-1M", "M", "1MX", "1..M", "99999999999999G"] {
             #expect(throws: SettingsError.self) { try limits("--upload-limit=\(text)") }
         }
     }

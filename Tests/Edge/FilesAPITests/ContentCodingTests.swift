@@ -282,7 +282,7 @@ import Testing
                             try files.replace("/in/\(name)", with: Self.text)
                         }
                     }
-                    let path = try await client.located(RemotePath(bucket: "ben", key: "box"))
+                    let path = try await #require(client.drives).resolve("box")
                     try await client.put(["/in"], to: path, progress: TransferProgress()) {
                         Issue.record("\($0)")
                     }

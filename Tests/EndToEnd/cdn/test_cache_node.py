@@ -127,7 +127,7 @@ def test_an_object_decides_how_it_is_cached(cluster):
 
 def test_get_and_sync_download_through_the_cache_and_fall_back(cluster, user, file, content, shell, tmp_path):
     served = cluster.metric("holdfast_cache_miss_bytes_total")
-    shell.run("get", f"{user.name}/office/report.bin", "first")
+    shell.run("get", f"{user.name}/office/report.bin", "first/")
     assert cluster.metric("holdfast_cache_miss_bytes_total") - served >= FILE_BYTES
     (tmp_path / "device").mkdir()
     with Device(shell, tmp_path / "device", f"{user.name}/office") as device:
@@ -137,7 +137,7 @@ def test_get_and_sync_download_through_the_cache_and_fall_back(cluster, user, fi
         assert (device / "report.bin").read_bytes() == content
     cluster.kill(cluster.cache)
     try:
-        shell.run("get", f"{user.name}/office/report.bin", "second")
+        shell.run("get", f"{user.name}/office/report.bin", "second/")
     finally:
         cluster.start(cluster.cache)
     assert [(tmp_path / name / "report.bin").read_bytes() for name in ("first", "second")] == [content, content]

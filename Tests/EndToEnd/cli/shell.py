@@ -57,7 +57,7 @@ class Shell:
     def find(self, name):
         """Waits until `ls` shows a shared item or a team's drive, and returns its path."""
         return wait_for(f"ls shows {name}", lambda: [
-            line["path"] for line in self.json("ls") if line.get("name") == name])[0]
+            line["path"] for line in self.json("ls", "/") if line.get("name") == name])[0]
 
     def allow_buckets(self):
         """Lets the user create buckets, and waits until every edge knows it."""

@@ -26,6 +26,6 @@ def test_text_passes_a_bandwidth_limit_compressed(ada):
     ada.write("a.txt", "the same line\n" * 30_000)
     start = time.monotonic()
     ada.run("put", "--upload-limit", "8K", "a.txt", f"{ada}/")
-    ada.run("get", "--download-limit", "8K", f"{ada}/a.txt", "out")
+    ada.run("get", "--download-limit", "8K", f"{ada}/a.txt", "out/")
     assert time.monotonic() - start < 30
     assert (ada.home / "out/a.txt").read_text() == (ada.home / "a.txt").read_text()

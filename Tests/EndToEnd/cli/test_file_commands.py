@@ -28,8 +28,8 @@ def keys(listing):
 
 def test_login_saves_a_private_session_that_opens_only_the_own_drive(cluster, user, holdfast, tmp_path):
     assert (tmp_path / ".config/holdfast/session").stat().st_mode & 0o77 == 0
-    assert user.name in holdfast("ls")
-    assert holdfast("ls", cluster.add_user().name, status=5) == ""
+    assert user.name in holdfast("ls", "/")
+    assert holdfast("ls", f"/{cluster.add_user().name}", status=4) == ""
 
 
 def test_a_folder_is_uploaded_listed_moved_downloaded_and_deleted(user, holdfast, tmp_path):
@@ -40,7 +40,7 @@ def test_a_folder_is_uploaded_listed_moved_downloaded_and_deleted(user, holdfast
     holdfast("put", "--quiet", source, f"{drive}/a/deep")
     assert user.send("GET", f"files?path={drive}/a")["files"] == 3
     assert keys(holdfast("ls", f"{drive}/a/", "--recursive")) == [
-        "a/deep/small", "a/deep/sub/empty", "a/deep/sub/large"]
+        "deep/small", "deep/sub/empty", "deep/sub/large"]
     assert keys(holdfast("ls", drive)) == ["a/"]
 
     holdfast("cp", "--quiet", f"{drive}/a/deep/small", f"{drive}/a/copy")
@@ -57,4 +57,5 @@ def test_mv_changes_only_the_case_of_a_folder_name(user, holdfast):
     for name in ("ONE", "two"):
         user.send("PUT", f"/{drive}/case/{name}", b"x")
     holdfast("mv", "--quiet", f"{drive}/case", f"{drive}/CASE")
-    assert keys(holdfast("ls", f"{drive}/CASE/", "--recursive")) == ["CASE/ONE", "CASE/two"]
+    assert keys(holdfast("ls", f"{drive}/CASE/", "--recursive")) == ["ONE", "two"]
+    assert keys(holdfast("ls")) == ["CASE/"]

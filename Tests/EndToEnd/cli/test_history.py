@@ -27,8 +27,9 @@ def test_versions_explains_what_it_cannot_do(ada, notes, plan):
 
 def test_a_user_who_may_create_buckets_enables_versioning(ada):
     bucket = unique("bucket")
-    assert "administrator" in ada.stderr(DENIED, "put", ada.write("source", "first"), f"{bucket}/a")
+    assert "administrator" in ada.stderr(DENIED, "mkdir", "--bucket", bucket)
     ada.allow_buckets()
+    ada.run("mkdir", "--bucket", bucket)
     ada.put(f"{bucket}/a", "first")
     ada.run("versions", "enable", bucket)
     ada.put(f"{bucket}/a", "second")
@@ -36,7 +37,6 @@ def test_a_user_who_may_create_buckets_enables_versioning(ada):
 
 
 def test_the_trash_restores_the_latest_deletion_by_path_and_any_by_id(ada, notes, plan):
-    ada.put(f"{notes}/list", "keeps the folder")
     ada.run("rm", plan)
     ada.put(plan, "second")
     ada.run("rm", plan)

@@ -67,7 +67,7 @@ def work(ada, bob):
 
 
 def test_a_shared_folder_is_read_and_written_by_the_path_that_ls_shows(cluster, ada, bob, work):
-    assert work.startswith(f"{ada}:") and work in bob.run("ls")
+    assert work.startswith(f"{ada}:") and work in bob.run("ls", "/")
     assert "inner/" in bob.run("ls", work)
     assert [line["key"] for line in bob.json("ls", work, "--recursive")] == ["inner/one"]
     assert bob.run("cat", f"{work}/inner/one") == "1"
@@ -86,7 +86,7 @@ def test_an_editor_copies_moves_and_deletes_within_a_shared_folder(ada, bob, wor
     bob.run("cp", f"{work}/inner/one", f"{work}/copies/")
     bob.run("mv", f"{work}/copies", f"{work}/moved")
     assert ada.run("cat", f"{ada}/team work/moved/one") == "1"
-    bob.stderr(NOT_FOUND, "rm", f"{work}/inner")
+    bob.stderr(FAILED, "rm", f"{work}/inner")
     bob.run("rm", f"{work}/inner/one")
     bob.run("rm", "--recursive", f"{work}/moved")
     assert [line["key"] for line in bob.json("ls", work, "--recursive")] == ["inner/"]
@@ -100,7 +100,8 @@ def test_files_are_copied_and_moved_between_drives_but_not_to_a_bucket(ada, bob,
     assert ada.run("cat", f"{ada}/team work/inner/two") == "1"
     bob.stderr(NOT_FOUND, "cat", f"{bob}/mine/one")
     bob.allow_buckets()
-    assert "upload it" in bob.stderr(FAILED, "cp", f"{work}/inner/one", f"{unique('bucket')}/")
+    bob.run("mkdir", "--bucket", bucket := unique("bucket"))
+    assert "upload it" in bob.stderr(FAILED, "cp", f"{work}/inner/one", f"{bucket}/")
 
 
 @pytest.mark.long
@@ -156,6 +157,7 @@ def test_a_link_may_limit_its_downloads(ada, plan):
 def test_links_to_buckets_require_an_access_key(ada, notes):
     bucket = unique("bucket")
     ada.allow_buckets()
+    ada.run("mkdir", "--bucket", bucket)
     ada.put(f"{bucket}/a", "1")
     assert "access key" in ada.stderr(USAGE, "link", f"{bucket}/a")
     assert "access key" in ada.stderr(USAGE, "link", notes, "--prefix")
@@ -206,7 +208,7 @@ def test_deleting_a_team_transfers_its_drives(admin, ada, crew):
     ada.put(f"{crew}/a", "ours")
     assert "--heir" in admin.stderr(USAGE, "team", "delete", crew)
     admin.run("team", "delete", crew, "--heir", admin)
-    wait_for("ls shows the drive", lambda: crew in [line.get("bucket") for line in admin.json("ls")])
+    wait_for("ls shows the drive", lambda: crew in [line.get("bucket") for line in admin.json("ls", "/")])
     wait_for("the edge knows the new owner", lambda: admin.attempt("cat", f"{crew}/a").stdout == "ours")
 
 

@@ -58,7 +58,7 @@ def test_skip_same_transfers_only_changed_files(ada, tree, count):
     assert f"{count} unchanged" in ada.stderr(0, "put", "--skip-same", "tree", f"{ada}/tree")
     for number in range(5):
         (tree / small_file(number)).write_text("changed")
-    for verb, *command in (["uploaded", "put", "tree", f"{ada}/tree"], ["downloaded", "get", f"{ada}/tree", "back"]):
+    for verb, *command in (["uploaded", "put", "tree", f"{ada}/tree"], ["downloaded", "get", "tree/.", "back"]):
         summary = ada.stderr(0, *command, "--skip-same")
         assert f"{verb} 5 files" in summary and f"{count - 5} unchanged" in summary
     assert contents(ada.home / "back") == contents(tree)
@@ -66,13 +66,13 @@ def test_skip_same_transfers_only_changed_files(ada, tree, count):
 
 @pytest.mark.long
 def test_skip_unchanged_compares_times_and_skip_same_compares_content(ada, tree, count):
-    remote = f"{ada}/tree"
+    remote = f"{ada}/tree/."
     assert f"downloaded {count} files" in ada.stderr(0, "get", "--skip-unchanged", remote, "with times")
     # A plain download has other times, so the first comparison reads it.
     ada.run("get", remote, "plain")
     assert f"{count} unchanged" in ada.stderr(0, "get", "--skip-unchanged", remote, "plain")
     for folder, *command in (["with times", "get", remote, "with times"], ["plain", "get", remote, "plain"],
-                             ["tree", "put", "tree", remote]):
+                             ["tree", "put", "tree/.", remote]):
         overwrite(ada.home / folder / small_file(10), seconds_later=0)
         overwrite(ada.home / folder / small_file(11), seconds_later=2)
         for option in ("--skip-unchanged", "--skip-same"):
@@ -118,7 +118,7 @@ def test_mv_moves_and_renames_files_and_changes_the_case_of_a_folder(ada, notes,
 def test_empty_folders_are_copied_and_deleted(ada):
     ada.api.send("POST", "folders", {"path": f"{ada}/empty/a/b", "parents": True}, status=201)
     ada.run("cp", f"{ada}/empty", f"{ada}/the copy")
-    assert "nothing to do" not in ada.stderr(0, "rm", "--recursive", f"{ada}/empty")
+    ada.run("rm", "--recursive", f"{ada}/empty")
     assert [line["key"] for line in ada.json("ls", ada, "--recursive")] == ["the copy/a/b/"]
 
 
@@ -141,7 +141,7 @@ def test_a_killed_upload_is_resumed(ada):
             first.kill()
     assert "already at the destination" in ada.stderr(0, "put", large, f"{ada}/large")
     assert uploads() == []
-    ada.run("get", "--verify", f"{ada}/large", "back")
+    ada.run("get", "--verify", f"{ada}/large", "back/")
     assert filecmp.cmp(large, ada.home / "back/large", shallow=False)
 
 

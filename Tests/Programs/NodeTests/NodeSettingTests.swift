@@ -53,7 +53,7 @@ import Testing
     @Test func `edge settings reach their properties`() throws {
         let options = try self.options(
             """
-            --cache-mib 6 --metadata-cache-mib 7 --link-staleness 3s --max-body-mib 8
+            --cache-mib 6MiB --metadata-cache-mib 7 --link-staleness 3s --max-body-mib 8
             --domains Files.Example.com,s3.example.com --client-request-rate 9 --client-rate-mib 10
             --max-client-connections 11 --compression off
             """)
@@ -68,7 +68,9 @@ import Testing
         #expect(!options.access.isCompressing)
     }
 
-    @Test(arguments: [("0", 0), ("512M", 512 << 20), ("3GiB", 3 << 30), ("2T", 2 << 40)])
+    @Test(arguments: [
+        ("0", 0), ("512M", 512 << 20), ("3GiB", 3 << 30), ("2T", 2 << 40), ("1GB", 953 << 20),
+    ])
     func `disk cache settings reach their properties`(size: String, bytes: Int) throws {
         let settings = try self.options("--cache-dir /ssd --cache-size \(size)").access.diskCache
         #expect(settings.directory == "/ssd")

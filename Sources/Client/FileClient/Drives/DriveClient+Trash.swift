@@ -126,7 +126,7 @@ extension DriveClient {
     }
 
     /// Moves a file or folder to the trash.
-    func delete(_ file: DriveFile) async throws(FileClientError) {
+    package func delete(_ file: DriveFile) async throws(FileClientError) {
         // A retry after a lost response finds the item already gone.
         _ = try await self.send(
             .delete, ["files", file.id], about: file.path, accepting: [.notFound])

@@ -139,6 +139,30 @@ package struct DriveClient: Sendable {
         return file
     }
 
+    /// Like `existing`, for a path that the user typed; see `PathResolver`.
+    package func file(named text: String) async throws(FileClientError) -> DriveFile {
+        try await self.existing(try await self.resolve(text).description)
+    }
+
+    /// Resolves one path that the user typed.
+    package func resolve(_ text: String) async throws(FileClientError) -> RemotePath {
+        var resolver = try await PathResolver(self)
+        return try await resolver.resolve(text)
+    }
+
+    /// Returns what exists at a path. It counts as missing for a user who can only upload there.
+    package func kind(of path: RemotePath) async throws(FileClientError) -> CopyTarget.Kind {
+        guard !path.isBucket else { return .folder }
+        do throws(FileClientError) {
+            guard let file = try await self.file(at: path.withoutTrailingSlash) else {
+                return .missing
+            }
+            return file.isFolder ? .folder : .file
+        } catch .refused(let refusal, _) where refusal.status == Status.forbidden.rawValue {
+            return .missing
+        }
+    }
+
     // MARK: - Versions
 
     /// Returns a file's current and previous versions, newest first.

@@ -147,7 +147,7 @@ package struct DriveListing {
 
 extension DriveClient {
     /// Returns one page of a folder's children and the cursor for the next page.
-    func children(
+    package func children(
         ofFolder id: String, after cursor: String?, about subject: String
     ) async throws(FileClientError) -> (files: [DriveFile], next: String?) {
         let place = cursor.map { [("cursor", $0)] } ?? []
@@ -163,7 +163,7 @@ extension DriveClient {
     }
 
     /// Returns the file or folder at a path, or `nil` if there is none.
-    func file(at path: RemotePath) async throws(FileClientError) -> DriveFile? {
+    package func file(at path: RemotePath) async throws(FileClientError) -> DriveFile? {
         do throws(FileClientError) {
             return try await self.find(path.description)
         } catch .refused(let refusal, _) where refusal.isMissingFile { return nil }

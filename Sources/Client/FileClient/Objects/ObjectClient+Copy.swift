@@ -50,7 +50,7 @@ extension ObjectClient {
     }
 
     /// Creates an empty folder. In a bucket, that is an object whose key ends in a slash.
-    func createFolder(_ path: RemotePath) async throws(FileClientError) {
+    package func createFolder(_ path: RemotePath) async throws(FileClientError) {
         guard path.home == .bucket else {
             return try await self.drives.createFolder(path.description)
         }

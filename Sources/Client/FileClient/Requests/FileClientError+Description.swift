@@ -39,8 +39,11 @@ extension FileClientError: CustomStringConvertible {
             "\(path): restoring would overwrite the current version; first run "
                 + "'holdfast versions enable \(path.bucket)'"
         case .noSuchDrive(let path):
-            "\(path): no such drive, or no access to it; paths start with a drive name, "
-                + "as in ada/photos"
+            "\(path): no such drive, or no access to it; see 'holdfast ls /'"
+        case .ambiguousPath(let path):
+            "\(path): ambiguous; use './\(path)' for your own drive, or '/\(path)' for the drive "
+                + "or bucket of that name"
+        case .notAFolder(let path): "\(path): not a folder"
         case .notInTrash(let name): "\(name): not in the trash; see 'holdfast trash'"
         case .sessionExpired: "the session has expired or was revoked; run 'holdfast login'"
         case .changedWhileRead(let path):
@@ -55,7 +58,7 @@ extension FileClientError: CustomStringConvertible {
                 + "again, and check the disk if the error persists"
         case .busy(let path):
             "\(path): another holdfast process is writing this file; wait for it to finish"
-        case .copyOntoItself(let path): "\(path): source and destination are the same object"
+        case .copyOntoItself(let path): "\(path): source and destination are the same"
         case .copyIntoItself(let path, let destination):
             "\(path): cannot copy a folder into itself (\(destination))"
         case .keyTooLong(let path): "\(path): key is longer than \(RemotePath.keyLimitBytes) bytes"
@@ -63,7 +66,7 @@ extension FileClientError: CustomStringConvertible {
             "\(path): upload aborted: input exceeds \(TransferText.size(limitBytes)); "
                 + "use a larger --part-mib"
         case .unreadableInput: "upload aborted: cannot read standard input"
-        case .isFolder(let path): "\(path): is a folder; use ls, du, cp, get or rm --recursive"
+        case .isFolder(let path): "\(path): is a folder; use ls, du, cp, get or rm -r"
         case .malformedResponse(let subject):
             "\(subject): unexpected response from the server; check the edge address"
         case .responseTooLarge(let subject, let limitBytes):
@@ -90,7 +93,7 @@ extension EdgeRefusal: CustomStringConvertible {
         case "SignatureDoesNotMatch": "check the secret in HOLDFAST_SECRET"
         case "RequestTimeTooSkewed": "check the system clock"
         case "AccessDenied": "check your permissions"
-        case "NoSuchBucket": "see 'holdfast ls'"
+        case "NoSuchBucket": "see 'holdfast ls /'"
         case "no-such-file": "if it was deleted, see 'holdfast trash'"
         case "BucketNotEmpty":
             "use --recursive to remove its objects, and --versions for old versions"

@@ -33,6 +33,10 @@ package enum FileClientError: Error, Equatable, Sendable {
     case versioningDisabled(RemotePath)
     /// The path doesn't start with the name of a drive that the user can access.
     case noSuchDrive(path: String)
+    /// The path could be in the user's drive, or in the drive or bucket that it starts with.
+    case ambiguousPath(String)
+    /// The path must be a folder, but is a file or doesn't exist.
+    case notAFolder(String)
     /// The trash has no item with this path or ID.
     case notInTrash(String)
     /// The session from `holdfast login` has expired or was revoked.

@@ -15,7 +15,7 @@ package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
     package let bucket: String
     /// The key, which is empty for the bucket itself.
     package let key: String
-    /// The kind of location, as resolved by `FileClient.located`.
+    /// The kind of location, as resolved by `PathResolver`.
     package var home = Home.bucket
 
     /// The maximum length of an S3 key, in UTF-8 bytes.
@@ -74,6 +74,10 @@ package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
         var path = RemotePath(bucket: self.bucket, key: key)
         path.home = self.home
         return path
+    }
+
+    package var withoutTrailingSlash: RemotePath {
+        self.with(key: String(self.key.withoutTrailingSlash))
     }
 
     /// The path of a drive's file as the files API serves it, which unlike S3 can compress it. A

@@ -44,7 +44,8 @@ package enum DownloadName {
         return .folder(try Self.check(rest.dropLast()))
     }
 
-    private static func check(_ name: Substring.UTF8View) throws(Refusal) -> String {
+    /// Returns `name` if it is a safe relative path.
+    static func check(_ name: Substring.UTF8View) throws(Refusal) -> String {
         for segment in name.split(separator: .slash, omittingEmptySubsequences: false) {
             if segment.isEmpty { throw .emptySegment }
             if segment.elementsEqual(".".utf8) || segment.elementsEqual("..".utf8) {

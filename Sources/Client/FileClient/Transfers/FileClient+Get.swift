@@ -19,9 +19,6 @@ extension FileClient {
     ) async throws(FileClientError) {
         var done: Set<String> = []
         if path.home != .bucket, let file = try await self.objects.drives.file(at: path) {
-            if path.isBucket, !file.isFolder {
-                return try await self.get(file, at: path, into: directory, options, progress)
-            }
             if ArchiveDownload.suits(file, options, self), try await self.isFree(directory) {
                 let archive = ArchiveDownload(
                     client: self, path: path, directory: directory, progress: progress,
@@ -74,22 +71,41 @@ extension FileClient {
         }
     }
 
-    /// Downloads an individually shared file, whose path is its ID.
-    private func get(
-        _ file: DriveFile, at path: RemotePath, into directory: String,
-        _ options: TransferOptions, _ progress: TransferProgress
+    /// Downloads a file or folder of a drive to where `target` puts it.
+    ///
+    /// - Throws: An error about the item itself. The files of a folder are reported as in `get`.
+    package func get(
+        _ item: DriveItem, to target: CopyTarget, options: TransferOptions,
+        progress: TransferProgress, report: @escaping @Sendable (TransferEvent) -> Void
     ) async throws(FileClientError) {
+        let file = item.file
+        var (directory, name) = (target.path, "")
+        if try target.contains(item.name, isFolder: file.isFolder, resumes: true) {
+            do throws(DownloadName.Refusal) {
+                name = try DownloadName.check(file.name[...].utf8)
+            } catch { throw .invalidDownloadPath(subject: file.path, error) }
+        } else if !file.isFolder {
+            name = UploadPlan.lastComponent(of: directory)
+            directory = directory.lastByteIndex(of: "/").map { String(directory[...$0]) } ?? "."
+        }
+        guard !file.isFolder else {
+            let folders = name.isEmpty ? [] : [name]
+            try await PartialDownload.createFolders(folders, in: directory, self.environment)
+            return try await self.get(
+                item.path, into: ([directory] + folders).joined(separator: "/"), options: options,
+                progress: progress, report: report)
+        }
+        guard options.filter.wants(file.name) else { return progress.foundAll() }
+        // The rename at the end would replace a device such as /dev/null.
+        let (files, path) = (self.environment.files, "\(directory)/\(name)")
+        let kind = try await self.environment.onDisk { () throws(FileError) in try files.kind(path)
+        }
+        if let kind, kind != .file { throw .blockedByEntry(path: path, kind) }
         progress.found(files: 1, bytes: file.sizeBytes)
         progress.foundAll()
-        let name: String
-        do throws(DownloadName.Refusal) {
-            guard case .file(let place) = try DownloadName.place(of: file.name, askedFor: path)
-            else { throw .emptySegment }
-            name = place
-        } catch { throw .invalidDownloadPath(subject: file.path, error) }
         do throws(FileClientError) {
             let wasTransferred = try await self.get(
-                path, sizeBytes: file.sizeBytes, as: name, in: directory, options, progress)
+                item.path, sizeBytes: file.sizeBytes, as: name, in: directory, options, progress)
             if wasTransferred { progress.finished() }
         } catch {
             progress.failed(bytes: file.sizeBytes)

@@ -18,7 +18,8 @@ extension FileClient {
     ) async throws(FileClientError) {
         let walk = FolderWalk(
             environment: self.environment, filter: options.filter,
-            findsFolders: options.keepsFolders, progress: progress, report: report)
+            findsFolders: options.keepsFolders, keepsNames: options.keepsFolderNames,
+            progress: progress, report: report)
         let plan = try await walk.plan(sources, to: destination)
         var uploads = plan.uploads
         if destination.home != .bucket {

@@ -5,8 +5,10 @@ import Primitives
 struct FolderWalk {
     let environment: any Environment
     let filter: PathFilter
-    /// Whether to include the folders themselves in the plan.
+    /// Whether to include empty folders in the plan.
     let findsFolders: Bool
+    /// See `TransferOptions.keepsFolderNames`.
+    let keepsNames: Bool
     let progress: TransferProgress
     let report: @Sendable (TransferEvent) -> Void
 
@@ -53,10 +55,12 @@ struct FolderWalk {
 
     private func walk(_ root: String, into plan: inout UploadPlan) async throws(FileClientError) {
         let base = root.utf8.last == .slash ? root : root + "/"
+        let prefix = self.keepsNames ? CopyTarget.name(of: root).map { $0 + "/" } ?? "" : ""
         var folders = [""]
         while let folder = folders.popLast() {
             var inner: [String] = []
-            for entry in try await self.entries(of: base + folder) {
+            let entries = try await self.entries(of: base + folder)
+            for entry in entries {
                 let relative = folder + entry.name
                 switch entry.kind {
                 case nil:
@@ -70,7 +74,7 @@ struct FolderWalk {
                 case .file:
                     try Self.planned { () throws(UploadPlan.Refusal) in
                         try plan.add(
-                            fileInFolder: relative, path: base + relative,
+                            fileInFolder: prefix + relative, path: base + relative,
                             sizeBytes: entry.sizeBytes, modified: entry.modified)
                     }
                 case .symbolicLink?, .special?:
@@ -79,8 +83,8 @@ struct FolderWalk {
                     self.report(.skipped(path: base + relative, kind))
                 }
             }
-            // Only leaf folders are needed, since their parents are created with them.
-            if self.findsFolders, inner.isEmpty, !folder.isEmpty { plan.add(folder: folder) }
+            // Other folders are created with their contents.
+            if self.findsFolders, entries.isEmpty { plan.add(folder: prefix + folder) }
             folders += inner.reversed()
         }
     }

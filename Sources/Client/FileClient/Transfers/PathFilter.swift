@@ -23,7 +23,7 @@ package struct PathFilter: Sendable {
         self.hasInclude = rules.contains { $0.includes }
     }
 
-    var choosesAll: Bool { self.rules.isEmpty }
+    package var choosesAll: Bool { self.rules.isEmpty }
 
     /// Returns whether a path is selected.
     ///

@@ -13,9 +13,10 @@ package struct TransferOptions: Sendable {
     /// Whether to preserve modification times, to the millisecond. Objects store them in
     /// `x-amz-meta-mtime`.
     package var keepsTimes = false
-    /// Whether to upload folder markers, which preserves empty folders. Downloads always create
-    /// them.
+    /// Whether to upload empty folders. Downloads always create them.
     package var keepsFolders = false
+    /// Whether an uploaded folder keeps its name below the destination; see `CopyTarget.name`.
+    package var keepsFolderNames = false
 
     package init() {}
 }

@@ -13,7 +13,7 @@ final class TransferStop: Sendable {
 
 extension FileClientError {
     /// Whether the remaining files would fail for the same reason.
-    var isFatal: Bool {
+    package var isFatal: Bool {
         switch self {
         case .retriesExhausted, .noSecurity, .cancelled, .sessionExpired, .file(.full): true
         case .refused(let refusal, _):
@@ -25,7 +25,7 @@ extension FileClientError {
             .uploadChecksumMismatch, .corrupted, .invalidDownloadPath, .blockedByEntry,
             .noSuchObject,
             .noSuchVersion, .noVersionToRestore, .notDeleted, .versioningDisabled, .noSuchDrive,
-            .notInTrash,
+            .notInTrash, .ambiguousPath, .notAFolder,
             .changedWhileRead, .sameName, .noChecksum, .verificationFailed, .busy, .copyOntoItself,
             .copyIntoItself,
             .keyTooLong, .streamTooLong, .unreadableInput, .isFolder, .malformedResponse,

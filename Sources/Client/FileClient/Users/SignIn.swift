@@ -14,18 +14,18 @@ package enum SignIn {
         let code: String?
     }
 
-    /// Creates a session and returns its token.
+    /// Creates a session and returns its token, with the name of the user who signed in.
     ///
     /// - Parameters:
     ///   - code: The two-factor code, or `nil` if the user has none or hasn't been asked yet.
     ///   - label: The name of this device in the user's list of sessions.
     ///   - edges: The edges to try. There must be at least one.
     /// - Throws: `.refused` if the password or code is wrong or missing; see `asksForCode`.
-    package static func token(
+    package static func session(
         for username: String, password: String, code: String? = nil, label: String,
         at edges: [EdgeAddress], _ environment: any Environment, loop: any EventLoop,
         security: (any ChannelSecurity)?
-    ) async throws(FileClientError) -> String {
+    ) async throws(FileClientError) -> (token: String, username: String) {
         let options = FileClientOptions(edges: edges, .none)
         let client = EdgeClient(
             environment, loop: loop, options: options, signer: RequestSigner(options),
@@ -43,10 +43,12 @@ package enum SignIn {
             ).bytes
         } catch { throw .unsendable(subject: request.subject) }
         let response = try await client.fetch(request, body: body)
-        guard let token = JSONValue(response.body)?["token"]?.text else {
+        guard let session = JSONValue(response.body), let token = session["token"]?.text,
+            let name = session["user"]?["username"]?.text
+        else {
             throw .malformedResponse(subject: request.subject)
         }
-        return token
+        return (token, name)
     }
 
     /// Returns whether the error asks for a two-factor code, or for a different one.

@@ -5,7 +5,7 @@ import Settings
 
 // Finding, adding and configuring the folders that the arguments name.
 extension SyncCommand {
-    static let noFolders = "no folders are synced; add one with holdfast sync FOLDER DRIVE[/PATH]"
+    static let noFolders = "no folders are synced; add one with holdfast sync FOLDER PATH"
 
     /// Returns the folder that contains the operand, or all folders if there is none.
     func selectedFolders() async throws(CommandError) -> [SyncedFolder] {
@@ -28,17 +28,18 @@ extension SyncCommand {
         return folder
     }
 
-    /// Returns the folder that `FOLDER [DRIVE/PATH]` names, after adding it if it is new and saving
+    /// Returns the folder that `FOLDER [PATH]` names, after adding it if it is new and saving
     /// the settings from the command line.
     func setUp(mayBeRunning: Bool) async throws(CommandError) -> SyncedFolder {
         let path = await self.registry.resolve(self.operands[0])
-        let remote = self.operands.dropFirst().first.map { String($0.withoutTrailingSlash) }
         let folders = try await self.registry.folders()
         let known = folders.first { $0.path == path }
+        if known == nil { try await self.rejectMistypedCommand(at: path) }
+        let remote = try await self.remotePath(of: known)
         guard var folder = known ?? remote.map({ SyncedFolder(path: path, remotePath: $0) }) else {
             throw .usage(
                 "'\(self.operands[0])' is neither a command nor a synced folder; the commands are "
-                    + "\(Self.verbList), and a new folder needs DRIVE[/PATH]")
+                    + "\(Self.verbList), and a new folder needs a PATH")
         }
         guard remote ?? folder.remotePath == folder.remotePath else {
             throw .usage(
@@ -58,6 +59,37 @@ extension SyncCommand {
         }
         if folder != known { try await self.save(folder) }
         return folder
+    }
+
+    /// Keeps `sync puase photos` from creating and syncing a folder called `puase`.
+    private func rejectMistypedCommand(at path: String) async throws(CommandError) {
+        let (word, verbs) = (self.options.operands[0], Self.subcommand.verbs)
+        guard !verbs.contains(word), Suggestion.nearest(to: word, among: verbs) != nil else {
+            return
+        }
+        let local = try await self.registry.withFiles { files throws(FileError) in
+            try files.status(path)
+        }
+        if local == nil { throw .unknownCommand(word, of: "sync", verbs) }
+    }
+
+    /// Resolves the operand PATH, if there is one. The saved spelling needs no connection.
+    private func remotePath(of known: SyncedFolder?) async throws(CommandError) -> String? {
+        guard let text = self.operands.dropFirst().first else { return nil }
+        if let saved = known?.remotePath, text.withoutTrailingSlash == saved { return saved }
+        let (client, _) = try await ClientCommand.signedIn(
+            self.options, self.registry.environment, for: "sync")
+        defer { client.close() }
+        if text.splitBytes(separator: "/").first?.containsByte("(") == true {
+            // It may start with the name of a mount, such as "Plans (ada)".
+            do throws(FileClientError) {
+                _ = try await RemoteFolder.open(text, createsMissing: false, client: client)
+                return String(text.withoutTrailingSlash)
+            } catch .noSuchDrive {
+                // It is a folder in the user's drive.
+            } catch { throw .transfer(error) }
+        }
+        return try await ClientCommand.path(text, client).withoutTrailingSlash.description
     }
 
     /// Creates both sides of a new folder if they are missing. This happens only once: later, a

@@ -11,17 +11,17 @@ struct SyncCommand {
     static let subcommand = Subcommand(
         name: "sync", summary: "keep a local folder in sync with a drive",
         help: """
-            Usage: holdfast sync FOLDER [DRIVE[/PATH]] [--once] [--quiet] [SETTINGS]
+            Usage: holdfast sync FOLDER [PATH] [--once] [--quiet] [SETTINGS]
                    holdfast sync COMMAND [FOLDER]
 
             Keep FOLDER and a folder in a drive equal, in both directions, until stopped.
-            DRIVE/PATH and SETTINGS are remembered. See also holdfast help syncing.
+            PATH and SETTINGS are remembered. See also holdfast help syncing.
 
               --once             make one pass; exit with 0 only if both sides are equal
               --quiet            print only warnings and errors
 
               install            sync in the background, as a systemd user service; takes
-                                 the same FOLDER, DRIVE/PATH and SETTINGS
+                                 the same FOLDER, PATH and SETTINGS
               status, list       show the state of each folder (accept --json)
               set                change SETTINGS: --exclude PATH, --include PATH,
                                  --upload-limit RATE, --download-limit RATE
@@ -106,7 +106,7 @@ struct SyncCommand {
             throw .usage("option '--\(name)' cannot be used with \(form)")
         }
         if self.verb == nil, self.operands.count > counts.upperBound {
-            throw .usage("expected FOLDER [DRIVE[/PATH]], or one of the commands \(Self.verbList)")
+            throw .usage("expected FOLDER [PATH], or one of the commands \(Self.verbList)")
         }
         if self.operands.count > counts.upperBound {
             throw .usage("unexpected argument '\(self.operands[counts.upperBound])'")

@@ -87,7 +87,7 @@ export class UsersView {
         return [
             {text: "Edit profile", icon: "rename", command: `holdfast user edit ${username} --email ADDRESS`,
                 run: () => this.#run(actions.edit(user))},
-            {text: "Set quota", icon: "space", command: `holdfast user quota ${username} --quota BYTES`,
+            {text: "Set quota", icon: "space", command: `holdfast user quota ${username} --quota SIZE`,
                 run: () => this.#run(actions.setQuota(user))},
             isOther && {text: "Reset password", icon: "key", command: `holdfast user invite ${username}`,
                 run: () => this.#run(actions.resetPassword(user))},

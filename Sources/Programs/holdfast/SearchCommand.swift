@@ -1,0 +1,78 @@
+import FileClient
+import IORuntime
+import Primitives
+import Settings
+
+enum SearchCommand {
+    static let subcommand = Subcommand(
+        name: "search", summary: ListCommand.subcommand.summary,
+        help: """
+            Usage: holdfast search [-l] [WORD…]
+
+            Print the paths of the files and folders whose names contain all the words, in
+            any order and ignoring case and accents, best match first. The search covers
+            your drive, your teams' drives and what is shared with you. If a drive doesn't
+            answer, it is named and the exit status is 3.
+
+              --in PATH          search only this folder
+              --type LIST        file, folder, image, video, audio, pdf, document,
+                                 spreadsheet, presentation, archive or other
+              --after DATE, --before DATE
+                                 last changed: 2026-01-31 (UTC), or a time in RFC 3339
+              -l, --long         also print the time (UTC) and the size
+              --json             print one JSON object per line, with the fields id, path,
+                                 isFolder, sizeBytes and lastModified
+
+            Connection options: holdfast help connection
+
+            """,
+        parser: ClientCommand.parser(
+            flags: ["long", "json"], shortFlags: ["l": "long"],
+            values: ["in", "type", "after", "before"], operands: 0...Int.max, operandName: "WORD"),
+        run: { options, environment async throws(CommandError) in
+            var query: [(String, String)] = []
+            if !options.operands.isEmpty {
+                query.append(("q", options.operands.joined(separator: " ")))
+            }
+            if let types = options.value("type") { query.append(("type", types)) }
+            for name in ["after", "before"] {
+                guard let time = options.value(name) else { continue }
+                query.append((name, time.containsByte(":") ? time : time + "T00:00:00Z"))
+            }
+            guard !query.isEmpty else { throw .usage("missing argument WORD") }
+            let drives = try await ClientCommand.drives(options, environment, for: "search")
+            var isWritten = true
+            let unavailable = try await ClientCommand.request { () async throws(FileClientError) in
+                if let folder = options.value("in") {
+                    query.append(("folder", try await drives.file(named: folder).id))
+                }
+                return try await DriveSearch(drives, query: query).run { files in
+                    let lines = files.map { Self.line($0, options) }
+                    isWritten = Terminal.write(lines.joined(), to: .output)
+                    return isWritten
+                }
+            }
+            for drive in unavailable { ErrorLine.write("\(drive): not searched; try again later") }
+            guard isWritten else { return ExitStatus.failure }
+            return unavailable.isEmpty ? ExitStatus.success : ExitStatus.partialFailure
+        })
+
+    private struct Line: Encodable {
+        let id: String
+        let path: String
+        let isFolder: Bool
+        let sizeBytes: UInt64
+        let lastModified: String
+    }
+
+    private static func line(_ file: DriveFile, _ options: ParsedOptions) -> String {
+        guard options.flag("json") else {
+            return ObjectList(isJSON: false, isHuman: true, isLong: options.flag("long"))
+                .line(file, as: file.path)
+        }
+        return JSONLine.text(
+            Line(
+                id: file.id, path: file.path, isFolder: file.isFolder, sizeBytes: file.sizeBytes,
+                lastModified: file.updated))
+    }
+}

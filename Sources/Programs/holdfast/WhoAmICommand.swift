@@ -1,0 +1,38 @@
+import FileClient
+import IORuntime
+import Settings
+
+enum WhoAmICommand {
+    static let subcommand = Subcommand(
+        name: "whoami", summary: LoginCommand.subcommand.summary,
+        help: """
+            Usage: holdfast whoami [--json]
+
+            Show who is signed in, at which server, and how much space they use.
+
+              --json             print one JSON object with the fields user, name, email,
+                                 isAdministrator, usedBytes and quotaBytes
+
+            Connection options: holdfast help connection
+
+            """,
+        parser: ClientCommand.parser(flags: ["json"], operands: 0...0, operandName: ""),
+        run: { options, environment async throws(CommandError) in
+            let (client, drives) = try await ClientCommand.signedIn(
+                options, environment, for: "whoami")
+            let account = try await ClientCommand.request { () async throws(FileClientError) in
+                try await Account(drives)
+            }
+            let quota = account.quotaBytes.map { " of \(TransferText.size($0))" } ?? ""
+            let rows = [
+                ["user", account.user + (account.isAdministrator ? " (administrator)" : "")],
+                ["name", account.name], ["email", account.email],
+                ["server", client.options.edges.map(\.description).joined(separator: ", ")],
+                ["used", TransferText.size(account.usedBytes) + quota],
+            ]
+            let text =
+                options.flag("json")
+                ? JSONLine.text(account) : ListedRows.text(rows.filter { !$0[1].isEmpty })
+            return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+        })
+}
