@@ -1033,6 +1033,7 @@ paths:
                         size: {$ref: "#/components/schemas/Size"}
                         content_hash: {type: string, nullable: true}
                         uploaded_by: {type: string}
+                        sent_by: {type: string}
                         uploaded_at: {type: string, format: date-time}
                         replaced_at: {type: string, format: date-time}
         default: {$ref: "#/components/responses/Problem"}
@@ -1302,6 +1303,7 @@ paths:
               type: object
               properties:
                 label: {type: string, maxLength: 256, nullable: true}
+                title: {type: string, maxLength: 256, nullable: true}
                 lifetime_seconds: {type: integer, minimum: 1, maximum: 315360000, nullable: true}
                 password: {type: string, maxLength: 1024, nullable: true}
                 role: {$ref: "#/components/schemas/LinkRole"}
@@ -1333,6 +1335,7 @@ paths:
               description: Omitted members are unchanged. Null removes a limit or the password
               properties:
                 label: {type: string, maxLength: 256, nullable: true}
+                title: {type: string, maxLength: 256, nullable: true}
                 lifetime_seconds:
                   type: integer
                   minimum: 1
@@ -1983,7 +1986,8 @@ paths:
                           description: >
                             What changed, as far as it applies: `user`, `role`, `previousRole`, `previousName`,
                             `previousFolder`, `folder`, `replaced`, `changed`, `label`, `expires`, `password`,
-                            `maxDownloads`, `twoFactor`, `quota` and `reason`. A setting that was removed is `none`.
+                            `maxDownloads`, `twoFactor`, `quota`, `reason` and `sender`.
+                            A setting that was removed is `none`.
                           additionalProperties: {type: string}
                         changes:
                           type: array
@@ -2451,6 +2455,7 @@ components:
       properties:
         id: {type: string}
         label: {type: string, description: Visible only to managers}
+        title: {type: string, description: "The heading that the visitors of a file request see, or empty"}
         created_by: {type: string}
         created_at: {type: string, format: date-time}
         expires_at: {type: string, format: date-time, nullable: true}
@@ -2678,6 +2683,9 @@ components:
         content_hash: {type: string, nullable: true, description: "The SHA-256 of the concatenated SHA-256s of each 4 MiB block. If null, compute it from /v1/files/{id}/sums"}
         owner: {type: string}
         uploaded_by: {type: string}
+        sent_by:
+          type: string
+          description: The unverified name that the sender gave, if the file arrived through a file request
         locked_by: {type: string, description: "The holder of a lock that covers the item, if any. Only in lists of children"}
         shared: {type: boolean, description: "Present if the item has grants of its own. Only in lists of children, for managers"}
         has_links: {type: boolean, description: "Present if the item has links. Only in lists of children, for managers"}

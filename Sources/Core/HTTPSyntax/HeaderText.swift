@@ -10,6 +10,20 @@ package enum HeaderText {
         return Self.withExtendedParameters(text) ?? Self.encodedWords(text)
     }
 
+    /// Returns the `Content-Disposition` of a download (RFC 6266), with an ASCII name for clients
+    /// such as curl, which ignore `filename*`.
+    package static func attachment(named name: String) -> String {
+        // Clients disagree about escapes in `filename` (Appendix D).
+        let plain = name.unicodeScalars.map { scalar -> Character in
+            let isSafe =
+                (0x20..<0x7f).contains(scalar.value) && !"\"\\%".unicodeScalars.contains(scalar)
+            return isSafe ? Character(scalar) : "_"
+        }
+        let encoded = PercentCoding.encode(Array(name.utf8), keepingSlashes: false)
+        return "attachment; filename=\"\(String(plain))\"; "
+            + "filename*=UTF-8''\(String(decoding: encoded, as: UTF8.self))"
+    }
+
     private static func isASCII(_ text: some StringProtocol) -> Bool {
         text.utf8.allSatisfy { $0 < 0x80 }
     }

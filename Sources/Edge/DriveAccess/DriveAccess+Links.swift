@@ -12,6 +12,7 @@ extension DriveAccess {
         package let drive: BucketName
         package let subject: Subject
         package var label = ""
+        package var title = ""
         /// The link's lifetime, or `nil` if it never expires.
         package var lifetimeSeconds: UInt32?
         /// The link's password, or `nil` if it needs none.
@@ -39,6 +40,7 @@ extension DriveAccess {
             token, to: link.path, in: link.drive, by: link.subject,
             label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
         create.terms = link.terms
+        create.title = link.title
         create.encryptedSecret = AES256GCM.seal(
             Array(secret.text.utf8), key: Self.key(of: token, in: drive), nonce: Self.secretNonce)
         _ = try await self.change(create, deadline: deadline)

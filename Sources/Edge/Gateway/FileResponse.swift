@@ -36,9 +36,8 @@ package enum FileResponse {
         response.mayCompress =
             mayCompress && (!isDownload || object.head.size <= Self.maxCompressedAttachmentBytes)
         if isDownload {
-            let name = String(decoding: PercentCoding.encode(found.item.name.utf8), as: UTF8.self)
             response.overrides.append(
-                ("content-disposition", "attachment; filename*=UTF-8''\(name)"))
+                ("content-disposition", HeaderText.attachment(named: found.item.name.description)))
         }
         var head = object.head
         var modified = head.modified

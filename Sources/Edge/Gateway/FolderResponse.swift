@@ -108,9 +108,8 @@ package enum FolderResponse {
         _ type: String, _ name: String, _ exchange: APIExchange
     ) -> HeaderBlock {
         var headers = exchange.makeHeaders()
-        let escaped = String(decoding: PercentCoding.encode(Array(name.utf8)), as: UTF8.self)
         headers.addChecked("Content-Type", type)
-        headers.addChecked("Content-Disposition", "attachment; filename*=UTF-8''\(escaped)")
+        headers.addChecked("Content-Disposition", HeaderText.attachment(named: name))
         headers.addChecked("Cache-Control", "private, no-cache")
         return headers
     }

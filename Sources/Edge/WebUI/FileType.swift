@@ -5,7 +5,7 @@ import Primitives
 /// A file's icon, and how a link page previews it. `files/file-types.js` applies the same rules in
 /// the web app.
 struct FileType {
-    enum Preview { case image, video, audio, pdf, markdown, text }
+    enum Preview { case image, thumbnail, video, audio, pdf, markdown, text }
 
     let icon: String
     /// The kind of preview, or `nil` if the file can only be downloaded.
@@ -51,7 +51,7 @@ struct FileType {
         switch family {
         case _ where ["md", "markdown"].contains(suffix) || type == "text/markdown":
             self.init("text", .markdown)
-        case "image": self.init("image", Self.images.contains(format) ? .image : nil)
+        case "image": self.init("image", Self.images.contains(format) ? .image : .thumbnail)
         case "video": self.init("video", Self.videos.contains(format) ? .video : nil)
         case "audio": self.init("audio", .audio)
         case "text": self.init("text", .text)

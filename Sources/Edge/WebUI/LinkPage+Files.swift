@@ -39,35 +39,46 @@ extension LinkPage {
     /// The largest PDF to preview. The browser keeps all of it in memory.
     private static let maxPDFBytes: UInt64 = 200_000_000
 
-    /// Renders a folder listing.
+    /// Renders one page of a folder. `link.js` reads all pages into the web app's list.
     ///
     /// - Parameters:
-    ///   - hasThumbnails: `false` if the link has a download limit, which thumbnails would bypass.
+    ///   - hasPreviews: `false` if the link has a download limit, which previews would bypass.
     ///   - acceptsUploads: Whether to include an upload form.
     func folder(
-        _ page: FolderPage, at url: String, hasThumbnails: Bool, acceptsUploads: Bool
+        _ page: FolderPage, at url: String, hasPreviews: Bool, acceptsUploads: Bool
     ) -> [UInt8] {
         let children =
             page.children.filter(\.isFolder) + page.children.filter { !$0.isFolder }
         let lines = children.map { child in
-            let name = String(decoding: PercentCoding.encode(child.name.utf8), as: UTF8.self)
-            let childURL = "\(url)/\(name)"
-            let source = hasThumbnails ? childURL : nil
+            let childURL = LinkRequest.url(of: child.name.utf8, in: url)
+            let thumbnail = hasPreviews ? Self.thumbnailURL(of: child, at: childURL, .small) : nil
+            let image = thumbnail.map {
+                "<img class=\"thumbnail\" src=\"\(Self.escape($0))\" alt=\"\" loading=\"lazy\">"
+            }
+            let type = child.isFolder ? "" : " data-type=\"\(Self.escape(child.mediaType ?? ""))\""
             return """
-                <li>\(Self.thumbnail(of: child, at: source))\
+                <li data-size="\(child.bytes)"\(type)>\
+                <span class="thumbnail">\(Self.icon(FileType(of: child).icon))\(image ?? "")</span>\
                 <a href="\(childURL)">\(Self.visible(child.name.description))</a>\
                 \(Self.date(child.modified))<span>\(Self.size(child.bytes))</span></li>
                 """
         }
-        let rest =
-            page.hasMore
-            ? "<p class=\"hint\">Not all files are shown. Sign in to see the rest.</p>" : ""
+        let next = page.nextKey.map {
+            """
+            <a class="button" rel="next" href="\(url)?after=\(Base64.encodeForURL($0))">\
+            Next page</a>
+            """
+        }
         let list =
             lines.isEmpty
             ? "<div class=\"message\">\(Self.icon("folder"))<p>This folder is empty.</p></div>"
             : "<ul class=\"files\">\n\(lines.joined(separator: "\n"))\n</ul>"
         return self.page(
-            "<div class=\"listing\">\(list)\(rest)</div>\n\(acceptsUploads ? Self.form : "")",
+            """
+            <div class="listing" data-url="\(url)"\(hasPreviews ? " data-previews" : "")>
+            \(list)\(next ?? "")</div>
+            \(acceptsUploads ? Self.form(at: url, asksForName: false) : "")
+            """,
             details: [Self.size(page.folder.item.bytes)],
             action: lines.isEmpty ? "" : Self.button("Download all", "\(url)?archive"))
     }
@@ -83,6 +94,11 @@ extension LinkPage {
         let preview: String
         switch view {
         case .image: preview = "<img src=\"\(source)\" alt=\"\(name)\">"
+        case .thumbnail:
+            preview =
+                Self.thumbnailURL(of: item, at: url, .large).map {
+                    "<img src=\"\(Self.escape($0))\" alt=\"\(name)\">"
+                } ?? Self.noPreview(of: item)
         case .video: preview = "<video src=\"\(source)\" controls playsinline></video>"
         case .audio: preview = "<audio src=\"\(source)\" controls></audio>"
         case .pdf where item.bytes <= Self.maxPDFBytes:
@@ -117,18 +133,11 @@ extension LinkPage {
         "<a class=\"button primary\" href=\"\(url)\">\(self.icon("download"))\(text)</a>"
     }
 
-    /// Renders a thumbnail over the file's icon, or only the icon if `url` is `nil`.
-    private static func thumbnail(of item: Item, at url: String?) -> String {
-        let icon = self.icon(FileType(of: item).icon)
-        guard let url, item.mayHaveThumbnail, item.bytes > 0 else {
-            return "<span class=\"thumbnail\">\(icon)</span>"
-        }
+    /// Returns the URL of an item's thumbnail, or `nil` if it can't have one.
+    static func thumbnailURL(of item: Item, at url: String, _ size: ThumbnailSize) -> String? {
+        guard item.mayHaveThumbnail, item.bytes > 0 else { return nil }
         // The ETag in the URL changes with the content, so browsers may cache the thumbnail.
-        let source = "\(url)?thumbnail=\(item.etag)"
-        return """
-            <span class="thumbnail">\(icon)\
-            <img class="thumbnail" src="\(source)" alt="" loading="lazy"></span>
-            """
+        return "\(url)?thumbnail=\(item.etag)&size=\(size.name)"
     }
 
     /// Renders the date in UTC. `link.js` converts it to the visitor's time zone.

@@ -17,6 +17,8 @@ struct LinkPage {
     var folders: [Folder] = []
     /// The origin of the visitor's cache node, which `link.js` uses if it passes a probe.
     var cacheOrigin: String?
+    /// The absolute URL of an image for previews in chats.
+    var image: String?
 
     /// Escapes text for HTML, and replaces bidirectional control characters, which could disguise
     /// an executable as an image.
@@ -49,6 +51,13 @@ struct LinkPage {
 
     private func document(_ body: String) -> [UInt8] {
         let files = "/ui/\(StaticAssets.version)"
+        let preview: [(name: String, value: String?)] = [
+            ("site_name", "Holdfast"), ("title", self.title), ("description", self.origin),
+            ("image", self.image),
+        ]
+        let openGraph = preview.compactMap { name, value in
+            value.map { "<meta property=\"og:\(name)\" content=\"\(Self.escape($0))\">" }
+        }
         return Array(
             """
             <!doctype html>
@@ -57,6 +66,8 @@ struct LinkPage {
             <meta charset="utf-8">
             <meta name="viewport" content="width=device-width, initial-scale=1">
             <meta name="color-scheme" content="light dark">
+            <meta name="robots" content="noindex, nofollow">
+            \(openGraph.joined(separator: "\n"))
             <title>\(Self.visible(self.title))</title>
             <link rel="icon" href="\(files)/favicon.svg" type="image/svg+xml">
             <link rel="stylesheet" href="\(files)/link.css">
@@ -135,19 +146,29 @@ struct LinkPage {
 
     // MARK: Uploads
 
-    static let form = """
-        <form class="upload-form" method="post" enctype="multipart/form-data">
-        <label class="drop">\(Self.icon("upload"))<span>Drop files here, or click to browse</span>
-        <input name="file" type="file" multiple required></label>
-        <button class="button primary">Upload</button>
-        </form>
-        """
+    /// Renders an upload form. The sender's name must precede the files, which are streamed.
+    static func form(at url: String, asksForName: Bool) -> String {
+        let name = """
+            <label>Your name
+            <input name="sender" type="text" autocomplete="name" maxlength="50" required>
+            </label>
+            """
+        return """
+            <form class="upload-form" action="\(url)" method="post" enctype="multipart/form-data">
+            \(asksForName ? name : "")
+            <label class="drop">\(Self.icon("upload"))\
+            <span>Drop files here, or click to browse</span>
+            <input name="file" type="file" multiple required></label>
+            <button class="button primary">Upload</button>
+            </form>
+            """
+    }
 
-    func uploadForm() -> [UInt8] {
+    func fileRequest(at url: String) -> [UInt8] {
         self.page(
             """
-            \(Self.form)
-            <p class="hint">Others with this link can't see the files that you upload.</p>
+            \(Self.form(at: url, asksForName: true))
+            <p class="hint">Others with this link can't see your name or your files.</p>
             """)
     }
 

@@ -27,14 +27,10 @@ enum StaticAssets {
         }
     }
 
-    /// The SVG symbols that link pages use, extracted from `index.html`.
+    /// The SVG symbols for link pages, extracted from `index.html`.
     static let icons: String = {
-        let names = [
-            "holdfast", "folder", "file", "document", "text", "table", "image", "video", "audio",
-            "archive", "upload", "download", "check", "close", "chevron-right", "warning", "link",
-        ]
-        let symbols = (WebApp.files["index.html"] ?? "").split(separator: "\n").filter { line in
-            names.contains { line.hasPrefix("<symbol id=\"\($0)\"") }
+        let symbols = (WebApp.files["index.html"] ?? "").splitBytes(separator: "\n").filter {
+            $0.hasPrefix("<symbol ")
         }
         return "<svg id=\"icons\" hidden>\(symbols.joined())</svg>"
     }()

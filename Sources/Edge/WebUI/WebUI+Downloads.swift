@@ -9,6 +9,9 @@ import Primitives
 /// The download limit of links.
 extension WebUI {
     private static let refundTimeout: Duration = .seconds(10)
+    private static let maxProbeBytes: UInt64 = 2
+    /// In a smaller file, a probe could reveal much of a secret.
+    private static let minProbedBytes: UInt64 = 256
 
     static let downloadLimitReached = Refusal(
         .forbidden,
@@ -17,29 +20,39 @@ extension WebUI {
     /// Runs `send`, and counts what it sends if the link has a download limit.
     ///
     /// A request without a ticket is redirected to a URL with one, by which the client can resume.
-    /// Counting follows the response, not the request's headers, so a range that is ignored counts
-    /// as a whole download, and 304 or 416 as none.
+    /// curl would save the redirect, so it gets that URL in `Content-Location` instead. Counting
+    /// follows the response, not the request's headers, so a range that is ignored counts as a
+    /// whole download, and 304 or 416 as none.
     ///
     /// - Throws: `downloadLimitReached` if the response would exceed the limit.
     func countingDownload(
-        by link: DriveLink, _ exchange: APIExchange, send: () async throws(Refusal) -> Void
+        by link: DriveLink, _ request: LinkRequest, _ exchange: APIExchange,
+        send: () async throws(Refusal) -> Void
     ) async throws(Refusal) {
-        guard link.terms.maxDownloads != nil, exchange.head.method != .head else {
-            return try await send()
+        guard link.terms.maxDownloads != nil else { return try await send() }
+        let ticket = request["ticket"].flatMap { UInt64($0, radix: 16) }
+        if ticket == nil, link.isUsedUp { throw Self.downloadLimitReached }
+        guard exchange.head.method != .head else { return try await send() }
+        // No list of robots is complete.
+        guard request.action != nil || request.client != .unknown else {
+            throw Refusal(
+                .forbidden, "This link has a download limit. To download, add ?download to it")
         }
-        let parameters = QueryParameter.split(exchange.head.query ?? [])
-        let ticket = parameters.first { $0.name.elementsEqual("ticket".utf8) }?.value
-        guard let number = UInt64(String(decoding: ticket ?? [], as: UTF8.self), radix: 16) else {
-            let random = Hex.encode(self.drives.environment.randomBytes(8))
-            let path = String(decoding: exchange.path, as: UTF8.self)
-            let first = parameters.first.map { String(decoding: $0.name, as: UTF8.self) }
-            let action = first == "archive" || first == "show" ? first : nil
-            return await Self.redirect(
-                to: "\(path)?\(action ?? "download")&ticket=\(random)", exchange)
+        let number =
+            ticket ?? self.drives.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
+        if ticket == nil {
+            let action = request.action == .show ? "show" : "download"
+            let url =
+                "\(request.urls.last ?? request.root)?\(action)&ticket=\(String(number, radix: 16))"
+            guard request.client == .curl else { return await Self.redirect(to: url, exchange) }
+            exchange.extendHeaders { $0.addChecked("Content-Location", url) }
         }
         var admitted: PlannedDownload?
         exchange.admitDownload = { [deadline = exchange.deadline] (download) async -> Refusal? in
             let length = download.lengthBytes
+            // Players and download managers ask for the first bytes to learn the size.
+            let isProbe = !download.isResumed && length <= Self.maxProbeBytes
+            if isProbe, download.sizeBytes >= Self.minProbedBytes, !link.isUsedUp { return nil }
             let step: CountDownload.Step =
                 download.isResumed ? .resume(lengthBytes: length) : .start(lengthBytes: length)
             let refusal = await self.count(step, of: download, number, link, deadline)

@@ -155,6 +155,8 @@ package struct WebUI: EdgeAPI {
     /// Returns the heading of an error page.
     private static func title(of refusal: Refusal) -> String {
         switch refusal.status {
+        case _ where refusal == Self.linkNotFound: "Link unavailable"
+        case _ where refusal == Self.downloadLimitReached: "Download limit reached"
         case .notFound: "Not found"
         case .tooManyRequests, .unavailable: "Try again later"
         default: "Something went wrong"
@@ -163,6 +165,11 @@ package struct WebUI: EdgeAPI {
 
     package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
         exchange.extendHeaders { $0.addChecked("Content-Security-Policy", Self.policy) }
+        guard exchange.head.acceptsHTML else {
+            return await exchange.refuse(refusal, contentType: "text/plain; charset=utf-8") {
+                Array("\(refusal.message)\n".utf8)
+            }
+        }
         await exchange.refuse(refusal, contentType: "text/html; charset=utf-8") {
             LinkPage(title: Self.title(of: refusal)).message(
                 refusal.message, icon: refusal.status == .notFound ? "link" : "warning")

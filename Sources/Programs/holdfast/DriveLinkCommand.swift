@@ -5,10 +5,12 @@ import Settings
 /// `holdfast link` with a session: manages public links to files and folders in drives.
 struct DriveLinkCommand {
     /// The options that links to buckets don't have.
-    static let ownOptions = ["password-file", "label", "copy", "revoke", "change", "downloads"]
+    static let ownOptions = [
+        "password-file", "label", "title", "copy", "revoke", "change", "downloads",
+    ]
     static let ownFlags = ["upload"]
     private static let termOptions = [
-        "expires", "password-file", "label", "upload", "downloads",
+        "expires", "password-file", "label", "title", "upload", "downloads",
     ]
 
     private enum Action {
@@ -120,6 +122,7 @@ struct DriveLinkCommand {
         terms.password = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
         terms.label = options.value("label")
+        terms.title = options.value("title")
         terms.collectsFiles = options.flag("upload")
         guard !terms.collectsFiles || terms.maxDownloads == nil else {
             throw .usage("options '--upload' and '--downloads' cannot be used together")

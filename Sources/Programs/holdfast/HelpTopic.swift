@@ -83,6 +83,7 @@ struct HelpTopic: Sendable {
               --label TEXT          a description to show in the list
               --downloads N         limit the number of downloads, 1 to 1000
               --upload              let visitors upload to the folder without seeing it
+              --title TEXT          the heading of the upload page
 
             If HOLDFAST_KEY is set, all commands use that access key instead of the session.
             A key can access its owner's buckets and drive, and any drive on which the owner

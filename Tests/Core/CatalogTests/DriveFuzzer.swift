@@ -135,7 +135,7 @@ struct DriveFuzzer {
     }
 
     private mutating func itemName() -> ItemName {
-        let next = ItemNumber(rawValue: self.item().rawValue + UInt64(self.number(0..<3)))
+        let next = self.number(2..<5)
         return name(
             self.pick([
                 "a", "a", "A", "b", "a~", "a.tmp", ".a", "a (\(next))",

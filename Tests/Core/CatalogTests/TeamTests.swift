@@ -216,6 +216,42 @@ import Wire
         #expect(reader.remaining == 0)
     }
 
+    @Test func `a download may start over until it has had the whole file`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        var create = CreateDriveLink(UsersTests.token(1), to: path("a"), in: world.drive, by: ada)
+        create.terms.maxDownloads = 1
+        try world.change(create)
+        let steps: [CountDownload.Step] = [
+            .start(lengthBytes: 100), .refund(unsentBytes: 90), .start(lengthBytes: 100),
+            .start(lengthBytes: 1),
+        ]
+        let outcomes = try steps.map { step in
+            try world.send(
+                CountDownload(
+                    step, of: DownloadTicket(1, content: 1), sizeBytes: 100, by: create.token,
+                    in: ada.slot)) == .downloadCounted
+        }
+        #expect(outcomes == [true, true, true, false])
+    }
+
+    @Test func `an uploader's files of one name are numbered from 2, whatever is taken`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("in/a.txt"), createsParents: true))
+        let folder = unwrap(try world.item(path("in"))).number
+        var sender = Subject(ada)
+        sender.scope = AccessScope(.uploader, on: DriveItem(folder, in: world.drive))
+        func send(_ name: String) throws {
+            try world.change(world.put(path(name, from: folder), by: sender))
+        }
+        for _ in 2...11 { try send("a.txt") }
+        let names = try world.children(folder).map(\.name.description)
+        #expect(Set(names) == Set(["a.txt"] + (2...11).map { "a (\($0)).txt" }))
+        for power in 4...20 { try send("a (\(1 << power)).txt") }
+        try send("a.txt")
+        #expect(try world.children(folder).count == 11 + 17 + 1)
+    }
+
     @Test func `a link enforces its download limit`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))

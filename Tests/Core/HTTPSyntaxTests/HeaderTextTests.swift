@@ -2,6 +2,12 @@ import HTTPSyntax
 import Testing
 
 @Suite struct HeaderTextTests {
+    @Test func `a download has a name for clients that ignore extended parameters`() {
+        #expect(
+            HeaderText.attachment(named: "é \"1\".txt")
+                == "attachment; filename=\"_ _1_.txt\"; filename*=UTF-8''%C3%A9%20%221%22.txt")
+    }
+
     @Test(arguments: [
         ("", ""), ("plain; a=\"b\"", "plain; a=\"b\""),
         // Amazon S3, "User-defined object metadata".

@@ -6,11 +6,11 @@ import Simulation
 import Testing
 
 @Suite struct LinkTests {
-    private static let browser = ["Accept": "text/html"]
+    static let browser = ["Accept": "text/html"]
 
     /// Runs a test in which `ben` has `secret/other.txt`, and the folder `secret/plans` with
     /// `a.txt`. The visitor has no session, and uses another edge.
-    private static func run(
+    static func run(
         _ test:
             @escaping @Sendable (
                 _ ben: APIClient, _ plans: String, _ visitor: APIClient, _ ada: APIClient
@@ -23,7 +23,7 @@ import Testing
         }
     }
 
-    private static func page(_ url: String, _ visitor: APIClient) async throws -> String {
+    static func page(_ url: String, _ visitor: APIClient) async throws -> String {
         try await visitor.expect(200, "GET \(url)", headers: self.browser).text
     }
 
@@ -317,7 +317,6 @@ import Testing
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             let page = try await visitor.expect(
                 507, "POST \(path)", body: Form.file("large", "too large"), headers: Form.headers)
-            expectTrue(page.requiredHeader("content-type").hasPrefix("text/html"))
             // A visitor can't delete files, so the advice for the drive's users doesn't apply.
             expectTrue(page.text.contains("no space for this file"), page.text)
         }

@@ -1,6 +1,10 @@
 """Sharing with users and teams, and by links."""
 
 import datetime
+import io
+import os
+import re
+import tarfile
 
 import pytest
 from playwright.sync_api import expect
@@ -114,8 +118,10 @@ def test_a_team_member_moves_a_file_to_the_team_drive(friend, team, sign_in):
 
 def test_a_file_request_accepts_files_and_explains_why_a_folder_fails(ada, visit, tmp_path):
     ada.open_sharing("trip")
-    visitor = visit(ada.create_link("for photos", role="uploader"))
+    visitor = visit(ada.create_link("for photos", role="uploader", title="Your photos"))
     ada.key("Escape")
+    expect(visitor.heading("Your photos")).to_be_visible()
+    visitor.field("Your name").fill("Eve Ng")
     visitor.expect_accessible()
     picker = visitor.page.locator("input[type=file]")
     visitor.drop(write_files(tmp_path, {"album/a": b"a"}) / "album", onto=picker)
@@ -127,7 +133,30 @@ def test_a_file_request_accepts_files_and_explains_why_a_folder_fails(ada, visit
     expect(visitor.page.get_by_role("status")).to_have_text("Uploaded 1 file.")
     expect(visitor.alert).to_contain_text("Couldn’t upload “album”. It is a folder")
     ada.open("trip")
-    expect(ada.link("from outside.txt")).to_be_visible()
+    expect(ada.page.get_by_role("row").filter(has=ada.link("from outside.txt"))).to_contain_text("Eve Ng (guest)")
+
+
+def test_a_file_request_resumes_a_large_file_after_a_reload(user, trip, visit, tmp_path):
+    content = os.urandom(9 << 20)
+    path = write_files(tmp_path, {"plan.txt": content}) / "plan.txt"
+    link = user.send("POST", f"{trip}/links", {"role": "uploader"}, status=201)
+    visitor = visit(link["url"], allow=["status of 403"])
+
+    def upload():
+        visitor.field("Your name").fill("Eve")
+        visitor.page.locator("input[type=file]").set_input_files(path)
+        visitor.press("Upload")
+
+    visitor.page.route("**/*chunk=3", lambda route: route.fulfill(status=403), times=1)
+    upload()
+    expect(visitor.alert).to_contain_text("Couldn’t upload “plan.txt”")
+    visitor.page.reload()
+    chunks = set()
+    visitor.page.on("request", lambda request: chunks.update(re.findall(r"chunk=(\d+)", request.url)))
+    upload()
+    expect(visitor.page.get_by_role("status")).to_have_text("Uploaded 1 file.")
+    assert chunks == {"3"}
+    assert user.send("GET", f"files?path={user.name}/trip/plan%20(2).txt")["size"] == len(content)
 
 
 def test_a_link_previews_text_markdown_and_images_without_an_account(ada, visit):
@@ -137,18 +166,41 @@ def test_a_link_previews_text_markdown_and_images_without_an_account(ada, visit)
     visitor.open("plan.txt")
     expect(visitor.text("one two", exact=True)).to_be_visible()
     visitor.expect_accessible()
-    visitor.open("trip", "notes.md")
+    visitor.press("Close")
+    visitor.open("notes.md")
     expect(visitor.page.locator("article img")).to_have_js_property("naturalWidth", 60)
-    visitor.open("trip", "photos")
-    expect(visitor.page.locator("li img").first).not_to_have_js_property("naturalWidth", 0)
-    visitor.open("beach 1.png")
-    expect(visitor.page.locator("img")).to_have_js_property("naturalWidth", 60)
+    visitor.page.go_back()
+    visitor.open("photos")
+    expect(visitor.page.locator(".tile-preview > img").first).not_to_have_js_property("naturalWidth", 0)
     visitor.expect_accessible()
-    assert visitor.download(visitor.link("Download")).suggested_filename == "beach 1.png"
-    expect(visitor.link("Next")).to_be_visible()
-    expect(visitor.link("Previous")).to_be_hidden()
+    visitor.open("beach 1.png")
+    visitor.page.reload()
+    expect(visitor.page.locator(".stage img")).to_have_js_property("naturalWidth", 60)
+    download = visitor.page.get_by_role("dialog").get_by_role("link", name="Download")
+    assert visitor.download(download).suggested_filename == "beach 1.png"
+    expect(visitor.button("Previous")).to_be_hidden()
     visitor.key("ArrowRight")
-    expect(visitor.page.locator("img")).to_have_js_property("naturalWidth", 40)
+    expect(visitor.page.locator(".stage img")).to_have_js_property("naturalWidth", 40)
+
+
+@pytest.mark.long
+def test_a_link_lists_1001_files_with_and_without_scripts(user, visit, browser):
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        for number in range(1001):
+            tar.addfile(tarfile.TarInfo(f"{number:04}.txt"))
+    user.send("PUT", f"archive/{user.name}/many", archive.getvalue())
+    folder = user.send("GET", f"files?path={user.name}/many")["id"]
+    url = user.send("POST", f"files/{folder}/links", {}, status=201)["url"]
+    visitor = visit(url)
+    expect(visitor.text("1,001 items")).to_be_visible()
+    visitor.page.get_by_role("grid").press("End")
+    expect(visitor.link("1000.txt")).to_be_visible()
+    with browser.new_context(java_script_enabled=False) as context:
+        page = context.new_page()
+        page.goto(url)
+        page.get_by_role("link", name="Next page").click()
+        expect(page.get_by_role("link", name="1000.txt")).to_be_visible()
 
 
 @pytest.mark.long
@@ -192,7 +244,7 @@ def test_a_link_enforces_its_password_its_download_limit_and_its_deletion(ada, v
     eve.download(eve.link("Download"))
     eve.open("Download")
     expect(eve.text("has reached its download limit")).to_be_visible()
-    expect(eve.page.get_by_role("heading")).to_have_text("Something went wrong")
+    expect(eve.page.get_by_role("heading")).to_have_text("Download limit reached")
     eve.page.goto(eve.page.url.partition("?")[0])
     expect(eve.text("has reached its download limit")).to_be_visible()
 

@@ -159,12 +159,14 @@ class Visitor:
         self.page.get_by_role("combobox", name="Role", exact=True).select_option(role)
         self.press_in_dialog("Share")
 
-    def create_link(self, label, role="viewer", password="", max_downloads=""):
+    def create_link(self, label, role="viewer", password="", max_downloads="", title=""):
         """Creates a link in the open share dialog, and returns its URL."""
         self.press("Create link")
         self.field("Label").fill(label)
         self.page.get_by_label("Anyone with the link").select_option(role)
         self.field("Password").fill(password)
+        if title:
+            self.field("Title").fill(title)
         if max_downloads:
             self.field("Download limit").fill(str(max_downloads))
         expect(self.page.get_by_role("dialog")).not_to_contain_text("undefined")

@@ -41,6 +41,8 @@ package struct SharedLinkOptions: Sendable {
     package var expiresInSeconds: Int64?
     package var password: String?
     package var label: String?
+    /// The heading that the visitors of a file request see.
+    package var title: String?
     /// Whether the link is a file request: visitors can upload to the folder, but not see it.
     package var collectsFiles = false
     /// The download limit, or `nil` if there is none.
@@ -59,6 +61,7 @@ package struct SharedLinkOptions: Sendable {
         }
         if let password = self.password { members.append(.init("password", .text(password))) }
         if let label = self.label { members.append(.init("label", .text(label))) }
+        if let title = self.title { members.append(.init("title", .text(title))) }
         if self.collectsFiles {
             members.append(.init("role", .text(ShareRole.uploader.rawValue)))
         }

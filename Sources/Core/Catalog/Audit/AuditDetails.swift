@@ -32,6 +32,8 @@ package struct AuditDetails: Equatable, Sendable, ExpressibleByDictionaryLiteral
         case quota = 14
         /// Why a sign-in failed.
         case reason = 15
+        /// See `FileDetails.sender`.
+        case sender = 30
     }
 
     private static let valueLimitBytes = 1_024

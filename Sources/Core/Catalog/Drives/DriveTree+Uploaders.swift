@@ -44,7 +44,7 @@ extension DriveTree {
             let (other, next) =
                 item.isFolder
                 ? (name, item)
-                : try self.otherName(for: name, first: item.number, in: folder, acceptsFolder: true)
+                : try self.otherName(for: name, in: folder, acceptsFolder: true)
             guard let next else {
                 missing = [other] + missing
                 break
@@ -73,34 +73,56 @@ extension DriveTree {
         guard let folder = found.folders.last else {
             brokenInvariant("a name needs a parent folder")
         }
-        let free = try self.otherName(for: name, first: self.drive.nextItem, in: folder)
+        let free = try self.otherName(for: name, in: folder)
         return FoundPath(folders: found.folders, item: nil, missing: [free.name])
     }
 
+    private static let maxSequentialNumber: UInt64 = 1 << 20
     private static let maxNameAttempts: UInt64 = 8
 
     /// Finds a numbered variant of a name that is unused or, with `acceptsFolder`, names a folder.
     ///
-    /// An attacker may have taken the variant with `first`. The others are derived from the
-    /// command's log position, which differs with every attempt.
+    /// The numbers count up from 2. An exponential search finds the end of their sequence in at
+    /// most 40 reads, since phones call every photo `image.jpg`.
     private func otherName(
-        for name: ItemName, first: ItemNumber, in folder: Item, acceptsFolder: Bool = false
+        for name: ItemName, in folder: Item, acceptsFolder: Bool = false
     ) throws(StoreError) -> (name: ItemName, folder: Item?) {
-        for attempt in 0..<Self.maxNameAttempts {
-            let later = ItemNumber(rawValue: self.entry.version.rawValue &+ attempt)
-            let other = name.numbered(attempt == 0 ? first : later)
+        func variant(_ number: UInt64) throws(StoreError) -> (name: ItemName, folder: Item?)? {
+            let other = name.numbered(number)
             let item = try self.view.item(at: .child(of: folder.number, key: other.key))
-            if item.map({ acceptsFolder && $0.isFolder }) ?? true { return (other, item) }
+            return item.map { acceptsFolder && $0.isFolder } ?? true ? (other, item) : nil
+        }
+        var taken: UInt64 = 1
+        while taken < Self.maxSequentialNumber {
+            var free = 2 * taken
+            guard var found = try variant(free) else {
+                taken = free
+                continue
+            }
+            while free - taken > 1 {
+                let middle = (taken + free) / 2
+                if let lower = try variant(middle) {
+                    (free, found) = (middle, lower)
+                } else {
+                    taken = middle
+                }
+            }
+            return found
+        }
+        // An attacker has taken the numbers, so that a refusal would show that the name exists.
+        // The command's log position differs with every attempt.
+        for attempt in 0..<Self.maxNameAttempts {
+            if let found = try variant(self.entry.version.rawValue &+ attempt) { return found }
         }
         throw self.abort(.nameTaken)
     }
 }
 
 extension ItemName {
-    /// Returns the name with a number before its extension, such as `plan (1k9x).pdf`.
+    /// Returns the name with a number before its extension, such as `plan (2).pdf`.
     ///
     /// Only ASCII is added, so all replicas derive the same key without Unicode tables.
-    func numbered(_ number: ItemNumber) -> ItemName {
+    func numbered(_ number: UInt64) -> ItemName {
         let mark = Array(" (\(number))".utf8)
         func insert(_ text: [UInt8]) -> [UInt8] {
             let dot = text.lastIndex(of: UInt8(ascii: ".")) ?? text.endIndex

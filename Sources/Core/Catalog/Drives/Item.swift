@@ -210,6 +210,11 @@ package struct FileDetails: Equatable, Sendable {
     /// The SHA-256 of the SHA-256s of each 4 MiB block (Dropbox, "Content hash"), as an edge
     /// computed it. It is `nil` if that would have meant reading a large file back.
     package var contentHash: [UInt8]?
+    /// The unverified name of whoever sent the file through a file request, or `nil` if a user
+    /// stored it. At most `maxSenderBytes`.
+    package var sender: String?
+
+    package static let maxSenderBytes = 100
 
     package init() {}
 }
@@ -313,11 +318,18 @@ extension FolderSums: WireMessage {
 }
 
 extension FileDetails: WireMessage {
+    /// Bits of the flags byte. Details without a sender keep the encoding that predates it.
+    private static let isSymbolicLinkBit: UInt8 = 1
+    private static let hasSenderBit: UInt8 = 2
+
     package func encode(into writer: inout ByteWriter) {
         writer.writeOptional(self.modifiedNanoseconds) { $0.write($1) }
         writer.write(self.isExecutable)
-        writer.write(self.isSymbolicLink)
+        writer.write(
+            (self.isSymbolicLink ? Self.isSymbolicLinkBit : 0)
+                | (self.sender == nil ? 0 : Self.hasSenderBit))
         writer.writeOptional(self.contentHash) { $0.writeBytes($1) }
+        if let sender { writer.writeString(sender) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -325,7 +337,14 @@ extension FileDetails: WireMessage {
             try reader.read()
         }
         self.isExecutable = try reader.readBool()
-        self.isSymbolicLink = try reader.readBool()
+        let at = reader.offset
+        let bits = try reader.read(UInt8.self)
+        guard bits <= Self.isSymbolicLinkBit | Self.hasSenderBit else {
+            throw .invalid(field: "file flags", offset: at)
+        }
+        self.isSymbolicLink = bits & Self.isSymbolicLinkBit != 0
         self.contentHash = try reader.readSHA256()
+        guard bits & Self.hasSenderBit != 0 else { return }
+        self.sender = try reader.readString(field: "sender", limit: Self.maxSenderBytes)
     }
 }

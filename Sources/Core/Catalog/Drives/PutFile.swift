@@ -242,8 +242,12 @@ extension DriveTree {
             isImplicit: missingFolders == .implicit)
         let made = try self.create(
             name, in: folders, by: subject.user, .file(file), number: number)
-        try self.entry.notifications.stored(by: subject, in: folders, of: self)
-        return try self.report(made.item, in: made.folders, for: subject, as: .created)
+        // A user's copy of a received file keeps the sender, who didn't add it.
+        let sender = subject.scope?.role == .uploader ? file.details.sender : nil
+        try self.entry.notifications.stored(by: subject, from: sender, in: folders, of: self)
+        return try self.report(
+            made.item, in: made.folders, for: subject, as: .created,
+            sender.map { [.sender: $0] } ?? [:])
     }
 }
 

@@ -51,12 +51,14 @@ struct Notifications {
     }
 
     /// Notifies the creator of a file request that a new file is in the last of `folders`.
-    func stored(by subject: Subject, in folders: [Item], of tree: DriveTree) throws(StoreError) {
+    func stored(
+        by subject: Subject, from sender: String?, in folders: [Item], of tree: DriveTree
+    ) throws(StoreError) {
         guard let scope = subject.scope, scope.role == .uploader, let item = scope.item,
             let folder = folders.first(where: { $0.number == item.number })
         else { return }
         try self.queue(
-            .filesReceived, for: subject.user, about: item, named: tree.title(of: folder), by: nil,
-            from: tree.name)
+            .filesReceived, for: subject.user, about: item, named: tree.title(of: folder),
+            by: sender, from: tree.name)
     }
 }

@@ -61,6 +61,7 @@ package struct LinkChanges: Equatable, Sendable {
     package var lifetimeSeconds: NewSetting<UInt32>?
     package var password: NewSetting<PasswordRecord>?
     package var maxDownloads: NewSetting<UInt32>?
+    package var title: String?
 
     package init() {}
 }
@@ -83,6 +84,7 @@ package enum NewSetting<Value: Equatable & Sendable>: Equatable, Sendable {
 extension DriveLink {
     fileprivate mutating func change(_ changes: LinkChanges, now: Timestamp) {
         if let label = changes.label { self.label = label }
+        if let title = changes.title { self.title = title }
         if let role = changes.role { self.terms.role = role }
         if let lifetime = changes.lifetimeSeconds {
             self.expires = lifetime.value.map { now + .seconds(Int64($0)) }
@@ -121,6 +123,7 @@ extension LinkChanges: WireMessage {
         writer.writeOptional(self.maxDownloads) { writer, limit in
             writer.writeOptional(limit.value) { $0.write($1) }
         }
+        if let title { writer.writeString(title) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -141,5 +144,6 @@ extension LinkChanges: WireMessage {
             NewSetting(try reader.readOptionalMessage(PasswordRecord.self))
         }
         self.maxDownloads = try reader.readOptional(number)
+        if reader.remaining > 0 { self.title = try reader.readLinkTitle() }
     }
 }

@@ -11,7 +11,8 @@ package struct CountDownload: Command {
         tag: 82, scope: .dataGroups, proposer: .edge)
 
     package enum Step: Equatable, Sendable {
-        /// A response of this length starts at offset 0. It always counts as a download.
+        /// A response of this length starts at offset 0. It counts unless its ticket covers it and
+        /// has had less than the whole file, as when a download manager takes over from a browser.
         case start(lengthBytes: UInt64)
         /// A response of this length starts at a later offset. It counts unless its ticket covers
         /// it.
@@ -64,6 +65,9 @@ package struct CountDownload: Command {
             link.downloads[index].remainingBytes = remaining + min(bytes, allowance - remaining)
         case (.refund, nil): return .downloadCounted
         case (.resume(let bytes), let index?) where bytes <= link.downloads[index].remainingBytes:
+            link.downloads[index].remainingBytes -= bytes
+        case (.start(let bytes), let index?)
+        where max(bytes, self.sizeBytes) < link.downloads[index].remainingBytes:
             link.downloads[index].remainingBytes -= bytes
         case (.start(let bytes), _), (.resume(let bytes), _):
             guard link.downloads.count < limit else { return .downloadLimitReached }

@@ -23,6 +23,8 @@ package struct DriveLink: Equatable, Sendable {
     package internal(set) var downloads: [CountedDownload] = []
     /// The link's secret, encrypted under the drive's key. Links from older releases have none.
     package internal(set) var encryptedSecret: [UInt8]?
+    /// The heading of a file request, or empty. Unlike the label, visitors see it.
+    package internal(set) var title = ""
 
     /// The subject under which requests through the link are authorized.
     package var subject: Subject {
@@ -77,6 +79,8 @@ package struct CreateDriveLink: DriveCommand {
     package var terms = DriveLinkTerms()
     /// See `DriveLink.encryptedSecret`.
     package var encryptedSecret: [UInt8]?
+    /// See `DriveLink.title`.
+    package var title = ""
 
     package init(
         _ token: TokenHash, to path: ItemPath, in drive: BucketName,
@@ -118,6 +122,7 @@ package struct CreateDriveLink: DriveCommand {
             password: self.password)
         link.terms = self.terms
         link.encryptedSecret = self.encryptedSecret
+        link.title = self.title
         try entry.slotRows.set(
             DriveLinkRows.self, CatalogKeys.driveLink(self.token, in: self.drive.slot),
             to: link.encoded)
@@ -187,10 +192,10 @@ extension CreateDriveLink: WireMessage {
         writer.writeString(self.label)
         writer.writeOptional(self.lifetimeSeconds) { $0.write($1) }
         writer.writeOptionalMessage(self.password)
-        if self.terms != DriveLinkTerms() || self.encryptedSecret != nil {
-            writer.write(self.terms)
-        }
-        if let encryptedSecret { writer.writeBytes(encryptedSecret) }
+        let hasSecretField = self.encryptedSecret != nil || !self.title.isEmpty
+        if self.terms != DriveLinkTerms() || hasSecretField { writer.write(self.terms) }
+        if hasSecretField { writer.writeBytes(self.encryptedSecret ?? []) }
+        if !self.title.isEmpty { writer.writeString(self.title) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -206,14 +211,20 @@ extension CreateDriveLink: WireMessage {
             password: try reader.readOptionalMessage())
         if reader.remaining > 0 { self.terms = try DriveLinkTerms(from: &reader) }
         if reader.remaining > 0 { self.encryptedSecret = try reader.readLinkSecret() }
+        if reader.remaining > 0 { self.title = try reader.readLinkTitle() }
     }
 }
 
 extension ByteReader {
     private static let maxLinkSecretBytes = 128
 
-    fileprivate mutating func readLinkSecret() throws(FormatError) -> [UInt8] {
-        Array(try self.readBytes(field: "link secret", limit: Self.maxLinkSecretBytes))
+    fileprivate mutating func readLinkSecret() throws(FormatError) -> [UInt8]? {
+        let secret = try self.readBytes(field: "link secret", limit: Self.maxLinkSecretBytes)
+        return secret.isEmpty ? nil : Array(secret)
+    }
+
+    mutating func readLinkTitle() throws(FormatError) -> String {
+        try self.readString(field: "title", limit: CatalogLimits.userLabelBytes)
     }
 }
 
@@ -253,10 +264,13 @@ extension DriveLink: WireMessage {
     private static let versionWithByteCounts: UInt8 = 3
     /// Version 4 appends the encrypted secret.
     private static let versionWithSecret: UInt8 = 4
+    /// Version 5 appends the title. The secret is empty if there is none.
+    private static let versionWithTitle: UInt8 = 5
 
     package func encode(into writer: inout ByteWriter) {
         var version = self.terms == DriveLinkTerms() ? 1 : Self.versionWithByteCounts
         if self.encryptedSecret != nil { version = Self.versionWithSecret }
+        if !self.title.isEmpty { version = Self.versionWithTitle }
         writer.write(version)
         writer.write(self.token)
         writer.write(self.item)
@@ -268,11 +282,12 @@ extension DriveLink: WireMessage {
         guard version >= Self.versionWithTerms else { return }
         writer.write(self.terms)
         writer.writeMessages(self.downloads)
-        if let encryptedSecret { writer.writeBytes(encryptedSecret) }
+        if version >= Self.versionWithSecret { writer.writeBytes(self.encryptedSecret ?? []) }
+        if version >= Self.versionWithTitle { writer.writeString(self.title) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.versionWithSecret)
+        let version = try reader.readVersion(upTo: Self.versionWithTitle)
         self.init(
             token: try TokenHash(from: &reader), item: try DriveItem(from: &reader),
             creator: try UserName(from: &reader),
@@ -293,5 +308,6 @@ extension DriveLink: WireMessage {
             self.downloads = old.map(\.download)
         }
         if version >= Self.versionWithSecret { self.encryptedSecret = try reader.readLinkSecret() }
+        if version >= Self.versionWithTitle { self.title = try reader.readLinkTitle() }
     }
 }

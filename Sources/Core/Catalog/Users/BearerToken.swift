@@ -12,6 +12,8 @@ package struct BearerToken: Equatable, Sendable {
 
     /// The number of random bytes in a new token.
     package static let randomBytes = 24
+    /// The length of a token's text.
+    package static let textBytes = "hf_0000_".utf8.count + Self.randomBytes / 3 * 4
 
     package let kind: Kind
     package let slot: Slot

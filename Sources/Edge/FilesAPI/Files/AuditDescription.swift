@@ -28,7 +28,7 @@ struct AuditDescription {
         let name = "“\(self.name)”"
         return switch self.entry.action {
         case .read: "Viewed \(name)"
-        case .created: "Added \(name)"
+        case .created: "Added \(name)" + self[.sender, ", sent by “", "” through a file request"]
         case .changed: "Edited \(self[.changed, "the ", " of "])\(name)"
         case .renamed: "Renamed \(self[.previousName, "“", "” "])to \(name)"
         case .moved:

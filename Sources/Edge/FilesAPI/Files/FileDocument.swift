@@ -133,6 +133,7 @@ enum FileDocument {
                     details.modifiedNanoseconds.map { ISOTime.text(nanoseconds: $0) }
                         ?? ISOTime.text(head.modified)))
             members.add("executable", .bool(details.isExecutable))
+            if let sender = details.sender { members.add("sent_by", .text(sender)) }
         } else if let sums = item.sums {
             members.add("files", .size(sums.files))
             members.add("folders", .size(sums.folders))

@@ -107,7 +107,10 @@ enum UploadOperations {
         }
         let known = try await unlessRefused { () async throws(DriveError) in
             try await request.drives.query(
-                FileUploadsQuery(of: subject.user, in: drive), deadline: deadline)
+                FileUploadsQuery(of: subject.user, in: drive), deadline: deadline
+            )
+            // The senders of a file request upload in the name of its creator.
+            .filter { $0.plan.details.sender == nil }
         }
         guard drive != subject.user.drive || subject.scope != nil else { return known ?? [] }
         var uploads: [FileUpload] = []

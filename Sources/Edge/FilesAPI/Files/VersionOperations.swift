@@ -16,7 +16,7 @@ enum VersionOperations {
     }
 
     private static func describe(_ version: FileVersion) -> JSONValue {
-        .object([
+        let members = [
             Member("version_id", .text(version.file.head.version.description)),
             Member("size", .size(version.file.head.size)),
             Member(
@@ -25,7 +25,9 @@ enum VersionOperations {
             Member("uploaded_by", .text(version.updatedBy.text)),
             Member("uploaded_at", .text(ISOTime.text(version.file.head.modified))),
             Member("replaced_at", .text(ISOTime.text(version.replaced))),
-        ])
+        ]
+        let sender = version.file.details.sender.map { Member("sent_by", .text($0)) }
+        return .object(sender.map { members + [$0] } ?? members)
     }
 
     static func id(_ text: String) throws(Refusal) -> VersionID {

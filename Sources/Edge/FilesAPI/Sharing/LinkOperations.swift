@@ -9,7 +9,7 @@ import Primitives
 enum LinkOperations {
     private static let maxLifetimeSeconds: UInt64 = 10 * 365 * 86_400
     private static let settings = [
-        "label", "password", "lifetime_seconds", "role", "max_downloads",
+        "label", "title", "password", "lifetime_seconds", "role", "max_downloads",
     ]
 
     static func list(_ request: FilesRequest) async throws(Refusal) {
@@ -66,7 +66,7 @@ enum LinkOperations {
     static func describe(_ link: DriveLink) -> [JSONValue.Member] {
         [
             Member("id", .text(link.token.id)), Member("label", .text(link.label)),
-            Member("created_by", .text(link.creator.text)),
+            Member("title", .text(link.title)), Member("created_by", .text(link.creator.text)),
             Member("created_at", .text(ISOTime.text(link.created))),
             Member("expires_at", link.expires.map { .text(ISOTime.text($0)) } ?? .null),
             Member("password", .bool(link.password != nil)),
@@ -99,7 +99,8 @@ enum LinkOperations {
         let document = try await request.document()
         try document.allow(only: Self.settings)
         var link = DriveAccess.NewLink(to: file.path, in: file.drive, by: try request.subject)
-        link.label = try self.label(document) ?? ""
+        link.label = try self.text("label", document) ?? ""
+        link.title = try self.text("title", document) ?? ""
         link.password = try self.password(document)
         link.lifetimeSeconds = try self.lifetimeSeconds(document)
         link.terms.role = try self.role(document) ?? link.terms.role
@@ -146,7 +147,8 @@ enum LinkOperations {
         let document = try await request.document()
         try document.allow(only: Self.settings)
         var changes = LinkChanges()
-        if document.has("label") { changes.label = try self.label(document) ?? "" }
+        if document.has("label") { changes.label = try self.text("label", document) ?? "" }
+        if document.has("title") { changes.title = try self.text("title", document) ?? "" }
         changes.role = try self.role(document)
         if document.has("lifetime_seconds") {
             changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(document))
@@ -201,8 +203,8 @@ enum LinkOperations {
     }
     // MARK: Link settings
 
-    private static func label(_ document: JSONBody) throws(Refusal) -> String? {
-        try document.text("label", limitBytes: CatalogLimits.userLabelBytes)
+    private static func text(_ name: String, _ document: JSONBody) throws(Refusal) -> String? {
+        try document.text(name, limitBytes: CatalogLimits.userLabelBytes)
     }
 
     private static func password(_ document: JSONBody) throws(Refusal) -> String? {

@@ -75,3 +75,8 @@ export function duration(seconds) {
 export function items(files) {
     return files.length === 1 ? `“${files[0].name}”` : count(files.length, "item");
 }
+
+/** Who stored a file or version. The sender of a file request may have given any name. */
+export function author({uploaded_by: user, sent_by: sender}) {
+    return sender ? `${sender} (guest)` : user;
+}

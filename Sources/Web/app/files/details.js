@@ -55,7 +55,7 @@ function properties(file, close) {
             : ["Type", file.mime_type],
         ["Location", folder ? element("a", {href: linkToPath(folder), onclick: close}, locationOf(file))
             : "Shared with me"],
-        ["Modified", `${format.fullDate(changedAt(file))} by ${file.uploaded_by}`],
+        ["Modified", `${format.fullDate(changedAt(file))} by ${format.author(file)}`],
     ]);
 }
 

@@ -81,7 +81,7 @@ const columns = [
     {key: "modified", title: "Modified", sorts: true, cell: file => element("span",
         {title: format.fullDate(changedAt(file))}, format.date(changedAt(file)))},
     {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
-    {key: "user", title: "Modified by", sorts: true, cell: file => element("span", {}, file.uploaded_by)},
+    {key: "user", title: "Modified by", sorts: true, cell: file => element("span", {}, format.author(file))},
 ];
 
 /** Links to folders and previewable files open them. Other links download. */

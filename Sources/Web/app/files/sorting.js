@@ -8,7 +8,7 @@ const keys = {
     name: () => 0,
     size: file => Number(file.size),
     modified: changedAt,
-    user: file => file.uploaded_by,
+    user: file => file.sent_by ?? file.uploaded_by,
 };
 
 export const orders = [

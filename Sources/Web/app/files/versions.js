@@ -43,10 +43,10 @@ export async function showVersions(file, feed) {
         opened.close(null);
         await showVersions(file, feed);
     };
-    const latest = createRow(file.updated_at, file.uploaded_by, file.size,
+    const latest = createRow(file.updated_at, format.author(file), file.size,
         element("span", {class: "tag"}, "Current"));
     const viewer = new DriveViewer({onShow: () => {}, onClose: () => viewer.hide()});
-    const older = versions.map(version => createRow(version.uploaded_at, version.uploaded_by, version.size,
+    const older = versions.map(version => createRow(version.uploaded_at, format.author(version), version.size,
         openButton(file, version, viewer),
         canEdit(file) && button("Restore", () => restore(version), {icon: "restore",
             "aria-label": `Restore the version from ${format.exactDate(version.uploaded_at)}`}),

@@ -77,15 +77,20 @@ export class LinksSection {
             value: link?.max_downloads ?? "", hint: "Optional"});
         // The form doesn't offer "editor", but keeps it for links that have it.
         const roles = link?.role === "editor" ? [...linkRoles, {key: "editor", title: "Can edit"}] : linkRoles;
-        const roleSelect = select(roles, link?.role ?? "viewer", {
-            name: "role", onchange: () => { downloads.hidden = roleSelect.value === "uploader"; },
-        });
-        downloads.hidden = roleSelect.value === "uploader";
+        const title = field("Title", "title", {maxlength: 80, value: link?.title ?? "",
+            hint: "Optional. Tells visitors what to send"});
+        const showFields = () => {
+            downloads.hidden = roleSelect.value === "uploader";
+            title.hidden = !downloads.hidden;
+        };
+        const roleSelect = select(roles, link?.role ?? "viewer", {name: "role", onchange: showFields});
+        showFields();
         const form = createForm({
             content: [
                 field("Label", "label", {maxlength: 60, value: link?.label ?? "",
                     hint: "Optional. Not shown to visitors"}),
                 this.#file.kind === "folder" && labelled("Anyone with the link", roleSelect),
+                title,
                 expiryField(link),
                 passwordField(link),
                 downloads,
@@ -137,7 +142,7 @@ export class LinksSection {
     }
 
     #createRow(link) {
-        const name = link.label || "Untitled link";
+        const name = link.label || link.title || "Untitled link";
         const details = [
             `Created by ${link.created_by} on ${format.day(link.created_at)}`,
             link.expires_at && `expires on ${format.day(link.expires_at)}`,
@@ -204,9 +209,10 @@ function passwordField(link) {
 }
 
 /** Converts form values to the API's options, in which null clears a setting. */
-function optionsOf({label, role = "viewer", expiryDate, password, downloadLimit}) {
+function optionsOf({label, title, role = "viewer", expiryDate, password, downloadLimit}) {
     return {
-        label: label.trim() || null, role, password: password || null,
+        label: label.trim() || null, title: role === "uploader" && title.trim() || null, role,
+        password: password || null,
         max_downloads: role !== "uploader" && downloadLimit ? Number(downloadLimit) : null,
         lifetime_seconds: expiryDate ? secondsUntilEndOf(expiryDate) : null,
     };

@@ -3,6 +3,7 @@
 import {element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {iconOf} from "../files/file-types.js";
+import {uploadThroughLink} from "./link-upload.js";
 import {isReadableFile} from "./readable.js";
 import {SpeedMeter} from "./speed-meter.js";
 
@@ -10,6 +11,7 @@ import {SpeedMeter} from "./speed-meter.js";
 const refusedStatus = 400;
 
 export class FileRequestForm {
+    #form;
     #input;
     #button;
     #list = element("ul", {class: "files", "aria-label": "Files to upload"});
@@ -27,7 +29,8 @@ export class FileRequestForm {
     /** @param onUploaded called after at least one file was uploaded */
     constructor(form, onUploaded) {
         this.#onUploaded = onUploaded;
-        this.#input = form.querySelector("input");
+        this.#form = form;
+        this.#input = form.elements.file;
         this.#button = form.querySelector("button");
         form.classList.add("has-script");
         this.#input.required = false;
@@ -90,28 +93,20 @@ export class FileRequestForm {
             upload.problem = "It is a folder, or it has changed. To upload a folder, zip it first.";
             return refusedStatus;
         }
-        const body = new FormData();
-        body.append("file", upload.file);
-        const request = new XMLHttpRequest();
-        request.open("POST", location.pathname);
-        request.setRequestHeader("Accept", "text/html");
-        request.responseType = "document";
-        request.upload.addEventListener("progress", ({loaded}) => {
-            // `loaded` includes the multipart framing.
-            const sentBytes = Math.min(loaded, upload.file.size);
-            this.#speed.add(sentBytes - upload.sentBytes, sentBytes - upload.sentBytes);
-            upload.sentBytes = sentBytes;
-            this.#showProgress();
-        });
-        return new Promise(resolve => {
-            request.addEventListener("loadend", () => {
-                upload.problem = request.response?.querySelector(".message p")?.textContent
-                    ?? "Connection lost.";
-                upload.sentBytes = request.status === 200 ? upload.file.size : 0;
-                resolve(request.status);
-            });
-            request.send(body);
-        });
+        try {
+            await uploadThroughLink(this.#form.action, upload.file, this.#form.elements.sender?.value ?? null,
+                (sentBytes, newBytes) => {
+                    this.#speed.add(newBytes, newBytes);
+                    upload.sentBytes = sentBytes;
+                    this.#showProgress();
+                });
+            upload.sentBytes = upload.file.size;
+            return 200;
+        } catch ({status = 0, message}) {
+            upload.sentBytes = 0;
+            upload.problem = message;
+            return status;
+        }
     }
 
     #finish() {

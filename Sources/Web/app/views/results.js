@@ -82,7 +82,7 @@ class ResultsView {
                 {key: "modified", title: "Modified", cell: file => element("span",
                     {title: format.fullDate(dateOf(file))}, format.date(dateOf(file)))},
                 {key: "size", title: "Size", cell: file => format.size(file.size)},
-                {key: "user", title: "Modified by", cell: file => element("span", {}, file.uploaded_by)},
+                {key: "user", title: "Modified by", cell: file => element("span", {}, format.author(file))},
             ],
             preview: thumbnailOf,
             onSelect: files => this.#showBar(files),

@@ -1,0 +1,140 @@
+import Catalog
+import Cryptography
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// The passwords of links: a form and a cookie for browsers, and HTTP Basic for programs.
+extension WebUI {
+    private static let maxBodyBytes: UInt64 = 8 << 10
+
+    /// Returns whether the request may use the link. If not, it has been answered.
+    ///
+    /// - Throws: 401 or 403 if a program lacks the password, or 429 after too many guesses.
+    func checkPassword(
+        of link: DriveLink, _ request: LinkRequest, _ exchange: APIExchange
+    ) async throws(Refusal) -> Bool {
+        guard let record = link.password else { return true }
+        let head = exchange.head
+        // The form may have stayed open in a second tab, so a cookie doesn't settle it.
+        if head.method == .post,
+            head.headers.text("content-type")?.hasBytePrefix("multipart/") != true
+        {
+            let password = try await Self.password(in: exchange)
+            if let key = try await self.key(of: password, record, link, exchange) {
+                await Self.redirect(to: request.urls.last ?? request.root, exchange) {
+                    $0.addChecked(
+                        "Set-Cookie", LinkCookie.header(key, link, isSecure: exchange.isSecure))
+                }
+            } else {
+                await Self.sendPasswordForm(isWrong: true, exchange)
+            }
+            return false
+        }
+        if LinkCookie.isPresented(by: head, for: record, link) { return true }
+        if let password = Self.basicPassword(in: head),
+            try await self.key(of: password, record, link, exchange) != nil
+        {
+            return true
+        }
+        if request.client == .browser || request.client == .robot {
+            await Self.sendPasswordForm(isWrong: false, exchange)
+            return false
+        }
+        // A challenge to a page's own request would open the browser's sign-in dialog.
+        guard !head.headers.contains("sec-fetch-mode") else {
+            throw Refusal(.forbidden, "This link needs its password. Reload the page to enter it")
+        }
+        exchange.extendHeaders {
+            $0.addChecked("WWW-Authenticate", "Basic realm=\"link\", charset=\"UTF-8\"")
+        }
+        throw Refusal(
+            .unauthorized, code: "password-required",
+            "This link needs its password. Open it in a browser, or use curl -u :PASSWORD")
+    }
+
+    /// Returns the key that proves a password, or `nil` if the password is wrong.
+    private func key(
+        of password: String, _ record: PasswordRecord, _ link: DriveLink, _ exchange: APIExchange
+    ) async throws(Refusal) -> [UInt8]? {
+        // A cache node could state another client for every guess.
+        let address = exchange.cacheNode?.address ?? exchange.clientAddress
+        switch await self.drives.linkPasswords.check(password, record, of: link, from: address) {
+        case .right(let key): return key
+        case .wrong: return nil
+        case .mustWait(let seconds): throw .tooManyPasswords(waitSeconds: seconds)
+        }
+    }
+
+    private static func sendPasswordForm(isWrong: Bool, _ exchange: APIExchange) async {
+        var headers = Self.headers(exchange)
+        headers.addChecked("Cache-Control", "no-store")
+        headers.addChecked("Content-Type", "text/html; charset=utf-8")
+        await exchange.respond(
+            isWrong ? .forbidden : .ok, headers,
+            body: LinkPage(title: "Password required").passwordForm(isWrong: isWrong))
+    }
+
+    /// Returns the password of HTTP Basic (RFC 7617), whatever the user name.
+    private static func basicPassword(in head: RequestHead) -> String? {
+        let words = head.headers.text("authorization")?.splitBytes(separator: " ") ?? []
+        guard words.count == 2, words[0].lowercased() == "basic",
+            let plain = Base64.decode(String(words[1])),
+            let colon = plain.firstIndex(of: UInt8(ascii: ":"))
+        else { return nil }
+        return String(decoding: plain[(colon + 1)...], as: UTF8.self)
+    }
+
+    /// Reads a small request body.
+    static func body(of exchange: APIExchange) async throws(Refusal) -> [UInt8] {
+        let body = ExchangeBody(exchange, limitBytes: Self.maxBodyBytes)
+        var bytes: [UInt8] = []
+        while true {
+            let next: [UInt8]
+            do throws(BodyError) {
+                next = try await body.next(upTo: Int(Self.maxBodyBytes))
+            } catch { throw body.refusal ?? Refusal(of: error) }
+            if next.isEmpty { return bytes }
+            bytes += next
+        }
+    }
+
+    private static func password(in exchange: APIExchange) async throws(Refusal) -> String {
+        let form = try await Self.body(of: exchange)
+        // Form encoding writes a space as a plus sign.
+        let plain = form.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
+        let parameter = QueryParameter.split(plain[...]).first {
+            $0.name.elementsEqual("password".utf8)
+        }
+        let value = parameter.flatMap { PercentCoding.decode($0.value ?? []) }
+        return String(decoding: value ?? [], as: UTF8.self)
+    }
+}
+
+/// The cookie that proves that a browser has supplied a link's password. It holds the scrypt
+/// output, so verifying it takes only one SHA-256.
+private enum LinkCookie {
+    private static func name(of link: DriveLink) -> String {
+        "holdfast-link-\(Hex.encode(link.token.sha256.prefix(8)))"
+    }
+
+    static func header(_ key: [UInt8], _ link: DriveLink, isSecure: Bool) -> String {
+        "\(self.name(of: link))=\(Hex.encode(key)); Path=/s/; HttpOnly; SameSite=Lax"
+            + (isSecure ? "; Secure" : "")
+    }
+
+    static func isPresented(
+        by head: RequestHead, for password: PasswordRecord, _ link: DriveLink
+    ) -> Bool {
+        let root = self.name(of: link) + "="
+        let value = head.headers.text("cookie")?.split(separator: ";")
+            .map { $0.drop { $0 == " " } }.first { $0.hasPrefix(root) }
+        guard let key = value.flatMap({ Hex.decode(String($0.dropFirst(root.utf8.count))) })
+        else { return false }
+        return ConstantTime.equal(SHA256.hash(key), password.sha256)
+    }
+}

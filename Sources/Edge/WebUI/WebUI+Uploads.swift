@@ -1,0 +1,216 @@
+import Catalog
+import Cryptography
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Uploads through links: whole files in a form, and for file requests, resumable chunks. No
+/// response reveals anything about the folder's content.
+extension WebUI {
+    /// Bounds the response to an upload, which lists every file.
+    private static let maxFilesPerForm = 10_000
+
+    static func uploadPage(of link: DriveLink) -> LinkPage {
+        LinkPage(
+            title: link.title.isEmpty ? "Upload files" : link.title,
+            origin: "Requested by \(link.creator.text)")
+    }
+
+    /// Throws `linkNotFound` if the link can no longer be used to upload.
+    func checkAcceptsUploads(
+        _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
+    ) async throws(Refusal) {
+        let item = opened.link.item
+        let refusal = try await self.hidingRefusals { () async throws(DriveError) in
+            try await self.drives.drive(
+                item.drive, for: opened.subject, deadline: exchange.deadline
+            )
+            .refusalOfUpload(to: ItemPath(from: item.number))
+        }
+        guard refusal == nil || refusal == .quotaExceeded else { throw Self.linkNotFound }
+    }
+
+    // MARK: Forms
+
+    func receiveFiles(
+        _ opened: DriveAccess.OpenedLink, at root: String, _ exchange: APIExchange
+    ) async throws(Refusal) {
+        guard let files = FormFiles(exchange) else {
+            throw Refusal(.invalidRequest, "Upload files as multipart/form-data")
+        }
+        var names: [String] = []
+        while let name = try await Self.nextName(in: files) {
+            guard names.count < Self.maxFilesPerForm else {
+                throw Refusal(
+                    .invalidRequest, "Upload at most \(Self.maxFilesPerForm) files at a time")
+            }
+            var upload = DriveAccess.Upload(
+                to: try Self.path(of: name, opened), in: opened.link.item.drive, by: opened.subject)
+            if opened.link.terms.role == .uploader {
+                upload.details.sender = Self.sender(named: files.fields["sender"])
+            }
+            do throws(DriveError) {
+                _ = try await self.drives.store(
+                    files, upload, on: exchange.loop, deadline: exchange.deadline)
+            } catch { throw files.refusal ?? Self.refusalForVisitor(error) }
+            names.append(name)
+        }
+        await Self.respond(Self.uploadPage(of: opened.link).received(names, at: root), exchange)
+    }
+
+    private static func nextName(in files: FormFiles) async throws(Refusal) -> String? {
+        do throws(BodyError) {
+            while let text = try await files.nextFile() {
+                // An empty file input submits a part with an empty file name.
+                let name = text.splitBytes(separator: "/").last?.splitBytes(separator: "\\").last
+                if let name { return String(name) }
+            }
+            return nil
+        } catch {
+            if case .malformed(let reason) = error { throw Refusal(.invalidRequest, reason) }
+            throw files.refusal ?? Refusal(of: error)
+        }
+    }
+
+    // MARK: Chunks
+
+    /// Answers `PUT ?upload`, which starts or resumes an upload, and `PUT ?upload=ID&chunk=N`.
+    ///
+    /// All senders act as the link's creator, and upload IDs can be guessed. So an upload belongs
+    /// to whoever knows the `Upload-Key` from which its fingerprint was derived.
+    func receiveResumably(
+        _ opened: DriveAccess.OpenedLink, _ request: LinkRequest, _ exchange: APIExchange
+    ) async throws(Refusal) {
+        guard let key = exchange.head.headers.first("upload-key"), key.count >= Self.minKeyBytes
+        else {
+            throw Refusal(
+                .invalidRequest,
+                "Upload-Key must have at least \(Self.minKeyBytes) random characters")
+        }
+        let fingerprint = SHA256.hash(Array("file request".utf8) + opened.link.token.sha256 + key)
+        let document =
+            if request["chunk"] == nil {
+                try await self.openUpload(fingerprint, opened, exchange)
+            } else {
+                try await self.receiveChunk(fingerprint, opened, request, exchange)
+            }
+        var headers = Self.headers(exchange)
+        headers.addChecked("Cache-Control", "no-store")
+        headers.addChecked("Content-Type", "application/json")
+        await exchange.respond(.ok, headers, body: document.line)
+    }
+
+    private static let minKeyBytes = 32
+
+    private func openUpload(
+        _ fingerprint: [UInt8], _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
+    ) async throws(Refusal) -> JSONValue {
+        let document = JSONValue(try await Self.body(of: exchange))
+        guard let name = document?["name"]?.text,
+            let size = document?["size"]?.integer(as: UInt64.self), size <= FileUploads.maxBytes
+        else { throw Refusal(.invalidRequest, "Send the file's name and size as JSON") }
+        let path = try Self.path(of: name, opened)
+        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
+        plan.fingerprint = fingerprint
+        plan.details.sender = Self.sender(named: document?["sender"]?.text)
+        let upload: FileUpload
+        do throws(DriveError) {
+            upload = try await FileUploads(self.drives).open(
+                plan, to: path, in: opened.link.item.drive, by: opened.subject,
+                createsParents: false, deadline: exchange.deadline)
+        } catch { throw Self.refusalForVisitor(error) }
+        let missing = (1...plan.chunkCount).filter {
+            PartNumber($0).map { !upload.received.contains($0) } ?? false
+        }
+        // If an edge failed after the last chunk, sending that again completes the upload.
+        let wanted = missing.isEmpty ? [plan.chunkCount] : missing
+        return [
+            "id": .text("\(upload.id)"), "chunk_size": .integer(plan.chunkBytes),
+            "missing": .array(wanted.map { .integer($0) }),
+        ]
+    }
+
+    private func receiveChunk(
+        _ fingerprint: [UInt8], _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
+        _ exchange: APIExchange
+    ) async throws(Refusal) -> JSONValue {
+        guard let id = request["upload"].flatMap({ UInt64($0, radix: 16) }),
+            let number = request["chunk"].flatMap({ Int($0) }).flatMap({ PartNumber($0) })
+        else { throw Self.noSuchUpload }
+        let name = UploadName(bucket: opened.link.item.drive, id: UploadID(rawValue: id))
+        let uploads = FileUploads(self.drives)
+        let upload = try await self.hidingRefusals(as: Self.noSuchUpload) {
+            () async throws(DriveError) in
+            try await uploads.upload(name, of: opened.subject, deadline: exchange.deadline)
+        }
+        guard ConstantTime.equal(upload.plan.fingerprint ?? [], fingerprint) else {
+            throw Self.noSuchUpload
+        }
+        guard let size = upload.plan.size(of: number), size == exchange.head.contentLength ?? size
+        else {
+            throw Refusal(.invalidRequest, "The upload has no chunk of this number and size")
+        }
+        let body = ExchangeBody(exchange, limitBytes: size)
+        let stored: (etag: ObjectETag, file: LocatedItem?)?
+        do throws(DriveError) {
+            stored = try await uploads.store(
+                number, of: upload, name, body, stated: DeclaredBody(), by: opened.subject,
+                on: exchange.loop, deadline: exchange.deadline)
+        } catch { throw body.refusal ?? Self.refusalForVisitor(error) }
+        guard let stored else { throw Self.noSuchUpload }
+        return ["complete": .bool(stored.file != nil)]
+    }
+
+    private static let noSuchUpload = Refusal(.noSuchKey, "This upload has expired. Try again")
+
+    // MARK: Visitors' input
+
+    private static func path(
+        of text: String, _ opened: DriveAccess.OpenedLink
+    ) throws(Refusal) -> ItemPath {
+        guard let name = ItemName(text) else {
+            throw Refusal(.invalidRequest, ItemName.error(in: text))
+        }
+        return ItemPath(from: opened.link.item.number, [name])
+    }
+
+    /// Returns a sender's name as one line, without characters that control terminals or the
+    /// direction of text.
+    private static func sender(named text: String?) -> String {
+        let words = (text ?? "").unicodeScalars.split {
+            $0.properties.isWhitespace || $0.properties.isBidiControl
+                || $0.properties.generalCategory == .control
+        }
+        let name = words.map { String($0) }.joined(separator: " ").prefix(
+            bytes: FileDetails.maxSenderBytes)
+        return name.isEmpty || InvisibleText.matches(name) ? "Anonymous" : name
+    }
+
+    /// Converts an upload's error without revealing the state of the drive or its trash.
+    private static func refusalForVisitor(_ error: DriveError) -> Refusal {
+        let noSpace = Refusal(
+            .quotaExceeded, "There's no space for this file. Contact the link's sender")
+        switch error {
+        case .access(let error):
+            let refusal = Refusal(of: error)
+            if refusal.status == noSpace.status { return noSpace }
+            return refusal.status == .notFound ? Self.linkNotFound : refusal
+        case .refused(.forbidden): return Refusal(.forbidden)
+        case .refused(.quotaExceeded), .refused(.trashFull): return noSpace
+        case .refused(.noSuchUpload): return Self.noSuchUpload
+        case .refused(.limitReached):
+            return Refusal(
+                .conflict, code: "limit-reached",
+                "Too many uploads are unfinished. Send the file in a form")
+        case .refused(.locked):
+            return Refusal(
+                .locked, code: "locked", "The file or its folder is locked. Try again later")
+        case .refused: return Self.linkNotFound
+        }
+    }
+}

@@ -1,0 +1,173 @@
+// Replaces the plain listing on a link's page with the web app's list, tiles and viewer. The listing's HTML is the only
+// source of data.
+
+import {Grid} from "../components/grid.js";
+import {element, icon, iconButton} from "../core/dom.js";
+import * as format from "../core/format.js";
+import {iconOf, viewerOf} from "../files/file-types.js";
+import {sorted} from "../files/sorting.js";
+import {Viewer} from "../files/viewer.js";
+import {loadThroughCache} from "./link-cache.js";
+
+/** Sorting takes a while, so a huge folder is shown again only after this many pages. */
+const pagesPerUpdate = 10;
+
+/** Converts a link's URL to a path that begins with its secret. */
+export function pathOf(url) {
+    return url.split("/").filter(Boolean).slice(1).map(decodeURIComponent).join("/");
+}
+
+const linkURL = path => `/s/${path.split("/").map(encodeURIComponent).join("/")}`;
+
+/** Relative links and images refer to other files in the shared folder. */
+export const markdownURLs = {linkURL, imageURL: path => `${linkURL(path)}?show`};
+
+const source = {
+    contentURL: file => `${file.url}?show`,
+    thumbnailURL: file => thumbnailURL(file, "large"),
+    downloadAttributes: file => ({href: `${file.url}?download`, download: file.name}),
+    markdownURLs,
+};
+
+export class LinkFolder {
+    #url;
+    /** False if the link has a download limit, against which the viewer's requests would count. */
+    #hasPreviews;
+    #listing;
+    #files;
+    #shown = [];
+    #order = {key: "name", isDescending: false};
+    #status = element("span", {class: "hint", role: "status"});
+    #grid;
+    #viewer = new Viewer({source, onShow: file => location.replace(`#${file.id}`), onClose: () => this.#close()});
+    /** Counts the loads, so that a later one ends an earlier one. */
+    #loads = 0;
+    #isOpenedHere = false;
+
+    constructor(listing) {
+        this.#listing = listing;
+        this.#url = listing.dataset.url;
+        this.#hasPreviews = "previews" in listing.dataset;
+        this.#files = filesIn(listing);
+        const photos = this.#files.filter(file => file.thumbnail && viewerOf(file) !== "pdf");
+        this.#grid = new Grid({
+            label: "Files", areTiles: photos.length > this.#files.length / 2, preview,
+            columns: [
+                {key: "name", title: "Name", sorts: true, cell: file => this.#createName(file)},
+                {key: "modified", title: "Modified", sorts: true,
+                    cell: file => element("span", {title: format.fullDate(file.modified_at)}, format.date(file.modified_at))},
+                {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
+            ],
+            onSort: key => {
+                this.#order = {key, isDescending: key === this.#order.key ? !this.#order.isDescending : key !== "name"};
+                this.#show();
+            },
+        });
+        addEventListener("hashchange", () => this.#showViewer());
+        if (new URLSearchParams(location.search).has("after")) this.reload();
+        else if (this.#files.length > 0) this.#load(nextPage(listing), this.#files);
+    }
+
+    reload() {
+        return this.#load(this.#url, []);
+    }
+
+    /** Adds the pages from `url` on to `files`. */
+    async #load(url, files) {
+        const load = ++this.#loads;
+        try {
+            for (let count = 0; url; count += 1) {
+                if (files.length > 0 && count % pagesPerUpdate === 0) this.#show(files, "Loading…");
+                const response = await fetch(url, {headers: {Accept: "text/html"}});
+                const page = new DOMParser().parseFromString(await response.text(), "text/html");
+                if (load !== this.#loads) return;
+                if (files.length === 0) document.querySelector(".title").replaceWith(page.querySelector(".title") ?? fail());
+                const listing = page.querySelector(".listing") ?? fail();
+                files = files.concat(filesIn(listing));
+                url = nextPage(listing);
+            }
+            this.#show(files, format.count(files.length, "item"));
+        } catch {
+            this.#show(this.#files, "Couldn’t load all files. Reload the page to try again.");
+        }
+        this.#showViewer();
+    }
+
+    #show(files = this.#files, status = this.#status.textContent) {
+        if (!this.#grid.element.isConnected) this.#mount();
+        this.#files = files;
+        this.#status.textContent = status;
+        this.#shown = sorted(files, this.#order);
+        this.#grid.show(this.#shown);
+        this.#grid.showOrder(this.#order.key, this.#order.isDescending);
+    }
+
+    #mount() {
+        const areTiles = () => this.#grid.element.classList.contains("tiles");
+        const toggle = iconButton("tiles", "Grid view", () => {
+            this.#grid.showTiles(!areTiles());
+            toggle.setAttribute("aria-pressed", areTiles());
+        }, {"aria-pressed": String(areTiles())});
+        this.#listing.closest(".link-page").classList.add("has-grid");
+        this.#listing.replaceChildren(element("div", {class: "listing-bar"}, this.#status, toggle), this.#grid.element);
+    }
+
+    #createName(file) {
+        const opensViewer = this.#hasPreviews && viewerOf(file) !== null;
+        return element("div", {class: "names"},
+            element("a", {
+                href: opensViewer ? `#${file.id}` : file.url, tabindex: -1, draggable: "false", title: file.name,
+                onclick: () => { this.#isOpenedHere = true; },
+            }, file.name),
+            element("small", {}, `${format.date(file.modified_at)} · ${format.size(file.size)}`));
+    }
+
+    /** The URL's fragment names the file in the viewer, so that Back closes it and a reload keeps it. */
+    #showViewer() {
+        const files = this.#hasPreviews ? this.#shown.filter(viewerOf) : [];
+        const file = files.find(({id}) => `#${id}` === location.hash);
+        if (!file) return this.#viewer.hide();
+        this.#grid.reveal(file);
+        this.#viewer.show(file, files);
+    }
+
+    #close() {
+        if (this.#isOpenedHere) return history.back();
+        history.replaceState(null, "", this.#url);
+        this.#viewer.hide();
+    }
+}
+
+function fail() {
+    throw new Error("the link no longer opens this folder");
+}
+
+function nextPage(listing) {
+    return listing.querySelector("a[rel=next]")?.getAttribute("href");
+}
+
+function filesIn(listing) {
+    return [...listing.querySelectorAll("li")].map(row => {
+        const url = row.querySelector("a").getAttribute("href");
+        const id = url.split("/").pop();
+        return {
+            id, url, name: decodeURIComponent(id), path: pathOf(url), kind: "type" in row.dataset ? "file" : "folder",
+            size: Number(row.dataset.size), mime_type: row.dataset.type, modified_at: row.querySelector("time").dateTime,
+            thumbnail: row.querySelector("img")?.getAttribute("src"),
+        };
+    });
+}
+
+function thumbnailURL(file, size) {
+    return file.thumbnail?.replace(/small$/, size) ?? `${file.url}?thumbnail&size=${size}`;
+}
+
+/** The icon stays until the thumbnail has loaded. */
+function preview(file, size) {
+    const node = element("span", {class: "thumbnail"}, icon(iconOf(file)));
+    if (!file.thumbnail) return node;
+    const image = element("img", {class: "thumbnail", alt: "", loading: "lazy", draggable: "false",
+        onload: () => node.replaceWith(image)});
+    node.append(loadThroughCache(image, thumbnailURL(file, size)));
+    return node;
+}

@@ -1,0 +1,116 @@
+// Sends a file through a link (WebUI+Uploads.swift). Failures are `{status, message}`, with status 0 for no response.
+
+/** A smaller file would be a single chunk. */
+const minResumableBytes = 4 << 20;
+const parallelChunks = 3;
+/** The waits before retries add up to about two minutes. */
+const retrySeconds = [1, 2, 4, 8, 15, 30, 30, 30];
+/** A request that has made no progress for this long is given up. */
+const stallMilliseconds = 60_000;
+const tooManyUploadsStatus = 409;
+
+/**
+ * @param sender the sender's name, or null if the link isn't a file request
+ * @param onProgress called with the bytes that the server has or is receiving, and with those of them that are new
+ */
+export async function uploadThroughLink(url, file, sender, onProgress) {
+    if (sender !== null && file.size > minResumableBytes) {
+        try {
+            return await sendChunks(url, file, sender, onProgress);
+        } catch (error) {
+            if (error.status !== tooManyUploadsStatus) throw error;
+        }
+    }
+    const body = new FormData();
+    body.append("sender", sender ?? "");
+    body.append("file", file);
+    let sentBytes = 0;
+    // The body includes the multipart framing.
+    await request("POST", url, {}, body, bytes => onProgress(Math.min(sentBytes += bytes, file.size), bytes));
+}
+
+async function sendChunks(url, file, sender, onProgress) {
+    const headers = {"Upload-Key": `${browserKey()}-${file.lastModified}`};
+    const put = async (target, body, onSent) => JSON.parse(await request("PUT", target, headers, body, onSent));
+    const {id, chunk_size: chunkBytes, missing} =
+        await retrying(() => put(`${url}?upload`, JSON.stringify({name: file.name, size: file.size, sender})));
+    const chunk = number => file.slice((number - 1) * chunkBytes, number * chunkBytes);
+    let sentBytes = missing.reduce((bytes, number) => bytes - chunk(number).size, file.size);
+    let isComplete = false;
+    const send = async number => {
+        let attemptBytes = 0;
+        try {
+            const {complete} = await put(`${url}?upload=${id}&chunk=${number}`, chunk(number), bytes => {
+                attemptBytes += bytes;
+                onProgress(sentBytes += bytes, bytes);
+            });
+            isComplete ||= complete;
+        } catch (error) {
+            onProgress(sentBytes -= attemptBytes, 0);
+            throw error;
+        }
+    };
+    const outcomes = await Promise.allSettled(Array.from({length: parallelChunks}, async () => {
+        while (missing.length > 0) {
+            const number = missing.shift();
+            await retrying(() => send(number)).catch(error => {
+                missing.length = 0;
+                throw error;
+            });
+        }
+    }));
+    if (!isComplete) throw outcomes.find(({reason}) => reason)?.reason ?? {status: 0, message: "Part of it is missing."};
+}
+
+let key = null;
+
+/** A secret of this browser, by which the server finds an upload again. It says nothing about the files. */
+function browserKey() {
+    key ??= crypto.getRandomValues(new Uint32Array(6)).reduce((text, n) => text + n.toString(16).padStart(8, "0"), "");
+    try {
+        return localStorage["holdfast.upload-key"] ??= key;
+    } catch {
+        return key;
+    }
+}
+
+async function retrying(attempt) {
+    for (const seconds of retrySeconds) {
+        try {
+            return await attempt();
+        } catch (error) {
+            if (![0, 408, 429, 500, 502, 503, 504].includes(error.status)) throw error;
+        }
+        await new Promise(resolve => setTimeout(resolve, seconds * 1_000));
+    }
+    return attempt();
+}
+
+/** Returns the response's text. `onSent` gets the bytes since its last call. */
+function request(method, url, headers, body, onSent = () => {}) {
+    const request = new XMLHttpRequest();
+    request.open(method, url);
+    for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
+    let [sentBytes, timer] = [0, null];
+    const watch = () => {
+        clearTimeout(timer);
+        timer = setTimeout(() => request.abort(), stallMilliseconds);
+    };
+    request.upload.addEventListener("progress", ({loaded}) => {
+        onSent(loaded - sentBytes);
+        sentBytes = loaded;
+        watch();
+    });
+    return new Promise((resolve, reject) => {
+        request.addEventListener("loadend", () => {
+            clearTimeout(timer);
+            const {status, responseText} = request;
+            if (status === 200) return resolve(responseText);
+            // A proxy may answer with a page of its own.
+            const isOurs = request.getResponseHeader("Content-Type")?.startsWith("text/plain");
+            reject({status, message: isOurs ? `${responseText.trim().replace(/\.$/, "")}.` : "Connection lost."});
+        });
+        watch();
+        request.send(body);
+    });
+}

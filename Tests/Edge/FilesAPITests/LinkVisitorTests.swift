@@ -1,0 +1,100 @@
+import Formats
+import HTTPSyntax
+import Primitives
+import SimulatedAPI
+import Simulation
+import Testing
+
+/// Links as they arrive through chats and mail, and as programs fetch them.
+@Suite struct LinkVisitorTests {
+    private static let curl = ["User-Agent": "curl/8.5.0", "Accept": "*/*"]
+    private static let robots = [
+        "Slackbot-LinkExpanding 1.0 (+https://api.slack.com/robots)", "WhatsApp/2.23.20.0 A",
+        "TelegramBot (like TwitterBot)", "Microsoft Office/16.0 (Microsoft Outlook 16.0; Pro)",
+    ].map { ["User-Agent": $0, "Accept": "*/*"] }
+
+    @Test func `a link ignores what trackers and sentences append to it`() throws {
+        try LinkTests.run { ben, plans, visitor, _ in
+            let file = try await ben.link(try await ben.id("\(plans)/a.txt")).string("path")
+            let page = try await LinkTests.page(file, visitor)
+            for end in ["?fbclid=x", "?utm_campaign=download", "?showcase", "/", ").", "%3E", "&a=b"] {
+                expectEqual(try await LinkTests.page(file + end, visitor), page, end)
+            }
+            expectEqual(try await LinkTests.page("\(file)?fbclid=x&download", visitor), "plan a")
+            let folder = try await ben.link(plans).string("path")
+            let moved = try await visitor.expect(303, "GET \(folder)/a.txt).")
+            expectEqual(moved.requiredHeader("location"), "\(folder)/a.txt")
+            let missing = try await visitor.expect(404, "GET \(folder)/b.txt")
+            expectTrue(missing.text.hasPrefix("This file isn't in the shared folder"))
+        }
+    }
+
+    @Test func `a folder of 1,001 files has a second page`() throws {
+        try LinkTests.run { ben, plans, visitor, _ in
+            var archive: [UInt8] = []
+            for number in 1_000..<2_000 {
+                archive += TarWriter.header(of: ArchiveEntry("\(number)", .file))
+            }
+            try await ben.expect(200, "PUT archive/\(plans)", body: archive + TarWriter.end)
+            let first = try await LinkTests.page(try await ben.link(plans).string("path"), visitor)
+            expectEqual(first.ranges(of: "<li data-size").count, 1_000)
+            let next = try #require(first.firstRange(of: #"rel="next" href=""#))
+            let url = String(first[next.upperBound...].prefix { $0 != "\"" })
+            let second = try await LinkTests.page(url, visitor)
+            expectEqual(second.ranges(of: "<li data-size").count, 1)
+            expectTrue(second.contains(">a.txt<") && !second.contains("Next page"))
+        }
+    }
+
+    @Test func `curl gets a file or a folder under its name, and robots get the page`() throws {
+        try LinkTests.run { ben, plans, visitor, _ in
+            for (id, name) in [(try await ben.id("\(plans)/a.txt"), "a.txt"), (plans, "plans.zip")] {
+                let path = try await ben.link(id).string("path")
+                let saved = try await visitor.expect(200, "GET \(path)", headers: Self.curl)
+                expectTrue(saved.requiredHeader("content-disposition").contains("filename=\"\(name)\""))
+                let preview = try await visitor.expect(200, "GET \(path)", headers: Self.robots[0])
+                expectTrue(preview.text.contains(#"<meta property="og:title""#), name)
+            }
+        }
+    }
+
+    @Test func `robots and probes don't use up a download`() throws {
+        try LinkTests.run { ben, plans, visitor, _ in
+            let content = String(repeating: "private ", count: 100)
+            try await ben.create("\(plans)/once.txt", content)
+            let file = try await ben.id("\(plans)/once.txt")
+            let path = try await ben.link(file, ["max_downloads": 1]).string("path")
+            for robot in Self.robots {
+                for target in [path, "\(path)?download"] {
+                    let page = try await visitor.expect(200, "GET \(target)", headers: robot).text
+                    expectTrue(page.contains("once.txt") && !page.contains("private"))
+                }
+            }
+            try await visitor.expect(403, "GET \(path)", headers: ["User-Agent": "NewChat/1"])
+            try await visitor.expect(404, "GET \(path)?thumbnail=1")
+            try await visitor.expect(200, "HEAD \(path)", headers: Self.curl)
+            try await visitor.expect(206, "GET \(path)", headers: ["User-Agent": "curl/8", "Range": "bytes=0-1"])
+            expectEqual(try await visitor.expect(200, "GET \(path)", headers: Self.curl).text, content)
+            for method in ["GET", "HEAD"] {
+                try await visitor.expect(403, "\(method) \(path)", headers: Self.curl)
+            }
+        }
+    }
+
+    @Test func `a program needs a link's password, and a robot learns no name`() throws {
+        try LinkTests.run { ben, plans, visitor, _ in
+            let path = try await ben.link(plans, ["password": "a:b"]).string("path") + "/a.txt"
+            func basic(_ password: String) -> [String: String] {
+                ["Authorization": "Basic " + Base64.encode(Array(":\(password)".utf8))]
+            }
+            let refused = try await visitor.expect(401, "GET \(path)", headers: Self.curl)
+            expectTrue(refused.requiredHeader("www-authenticate").hasPrefix("Basic"))
+            try await visitor.expect(401, "GET \(path)", headers: basic("wrong"))
+            expectEqual(try await visitor.expect(200, "GET \(path)", headers: basic("a:b")).text, "plan a")
+            let preview = try await visitor.expect(200, "GET \(path)", headers: Self.robots[0]).text
+            expectEqual(["a.txt", "plans", "by ben"].filter { preview.contains($0) }, [])
+            let opened = try await visitor.expect(303, "POST \(path)", text: "password=a%3Ab")
+            expectEqual(opened.requiredHeader("location"), path)
+        }
+    }
+}
