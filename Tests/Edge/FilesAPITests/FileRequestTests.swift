@@ -43,17 +43,22 @@ import Testing
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             let content = [UInt8].large((4 << 20) + 5)
             let (first, last) = (Array(content.dropLast(5)), Array(content.suffix(5)))
-            let file: JSONValue = ["name": "a.txt", "size": .integer(content.count), "sender": "Eve"]
-            let opened = try await visitor.expect(200, "PUT \(path)?upload", file, headers: Self.key)
+            let file: JSONValue = [
+                "name": "a.txt", "size": .integer(content.count), "sender": "Eve",
+            ]
+            let opened = try await visitor.expect(
+                200, "PUT \(path)?upload", file, headers: Self.key)
             opened.has(["missing": [1, 2]])
             let chunk = "?upload=\(opened.string("id"))&chunk="
             try await visitor.expect(200, "PUT \(path)\(chunk)2", body: last, headers: Self.key)
                 .has(["complete": false])
             try await ben.get("uploads").has(["uploads": []])
 
-            try await visitor.expect(404, "PUT \(path)\(chunk)2", body: last, headers: Self.otherKey)
+            try await visitor.expect(
+                404, "PUT \(path)\(chunk)2", body: last, headers: Self.otherKey)
             let otherLink = try await ben.link(plans, ["role": "uploader"]).string("path")
-            try await visitor.expect(404, "PUT \(otherLink)\(chunk)2", body: last, headers: Self.key)
+            try await visitor.expect(
+                404, "PUT \(otherLink)\(chunk)2", body: last, headers: Self.key)
             try await visitor.expect(200, "PUT \(path)?upload", file, headers: Self.otherKey)
                 .has(["missing": [1, 2]])
             try await visitor.expect(400, "PUT \(path)\(chunk)1", body: last, headers: Self.key)
@@ -61,22 +66,28 @@ import Testing
             try await visitor.at(0).expect(200, "PUT \(path)?upload", file, headers: Self.key)
                 .has(["id": opened.value("id"), "missing": [1]])
             for (number, bytes) in [(1, first), (2, last)] {
-                try await visitor.at(1).expect(200, "PUT \(path)\(chunk)\(number)", body: bytes, headers: Self.key)
-                    .has(["complete": true])
+                try await visitor.at(1).expect(
+                    200, "PUT \(path)\(chunk)\(number)", body: bytes, headers: Self.key
+                )
+                .has(["complete": true])
             }
             expectEqual(try await ben.names(in: plans), ["a (2).txt", "a.txt"])
             expectTrue(try await ben.get("content/\(plans)/a (2).txt").body == content)
-            try await ben.get("files/\(try await ben.id("\(plans)/a (2).txt"))").has(["sent_by": "Eve"])
+            try await ben.get("files/\(try await ben.id("\(plans)/a (2).txt"))").has([
+                "sent_by": "Eve"
+            ])
         }
     }
 
-    @Test func `a sender can't write to the owner's upload, nor through a link for viewing`() throws {
+    @Test func `a sender can't write to the owner's upload, nor through a link for viewing`() throws
+    {
         try LinkTests.run { ben, plans, visitor, _ in
             let own = try await ben.expect(201, "POST uploads", ["path": "\(plans)/b", "size": 1])
             let chunk = "?upload=\(own.string("id").dropFirst("ben:".count))&chunk=1"
             for (role, status) in [("uploader", 404), ("viewer", 405)] {
                 let path = try await ben.link(plans, ["role": "\(role)"]).string("path")
-                try await visitor.expect(status, "PUT \(path)\(chunk)", body: [1], headers: Self.key)
+                try await visitor.expect(
+                    status, "PUT \(path)\(chunk)", body: [1], headers: Self.key)
             }
         }
     }

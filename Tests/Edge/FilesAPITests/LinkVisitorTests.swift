@@ -17,7 +17,9 @@ import Testing
         try LinkTests.run { ben, plans, visitor, _ in
             let file = try await ben.link(try await ben.id("\(plans)/a.txt")).string("path")
             let page = try await LinkTests.page(file, visitor)
-            for end in ["?fbclid=x", "?utm_campaign=download", "?showcase", "/", ").", "%3E", "&a=b"] {
+            for end in [
+                "?fbclid=x", "?utm_campaign=download", "?showcase", "/", ").", "%3E", "&a=b",
+            ] {
                 expectEqual(try await LinkTests.page(file + end, visitor), page, end)
             }
             expectEqual(try await LinkTests.page("\(file)?fbclid=x&download", visitor), "plan a")
@@ -48,10 +50,12 @@ import Testing
 
     @Test func `curl gets a file or a folder under its name, and robots get the page`() throws {
         try LinkTests.run { ben, plans, visitor, _ in
-            for (id, name) in [(try await ben.id("\(plans)/a.txt"), "a.txt"), (plans, "plans.zip")] {
+            for (id, name) in [(try await ben.id("\(plans)/a.txt"), "a.txt"), (plans, "plans.zip")]
+            {
                 let path = try await ben.link(id).string("path")
                 let saved = try await visitor.expect(200, "GET \(path)", headers: Self.curl)
-                expectTrue(saved.requiredHeader("content-disposition").contains("filename=\"\(name)\""))
+                expectTrue(
+                    saved.requiredHeader("content-disposition").contains("filename=\"\(name)\""))
                 let preview = try await visitor.expect(200, "GET \(path)", headers: Self.robots[0])
                 expectTrue(preview.text.contains(#"<meta property="og:title""#), name)
             }
@@ -73,8 +77,10 @@ import Testing
             try await visitor.expect(403, "GET \(path)", headers: ["User-Agent": "NewChat/1"])
             try await visitor.expect(404, "GET \(path)?thumbnail=1")
             try await visitor.expect(200, "HEAD \(path)", headers: Self.curl)
-            try await visitor.expect(206, "GET \(path)", headers: ["User-Agent": "curl/8", "Range": "bytes=0-1"])
-            expectEqual(try await visitor.expect(200, "GET \(path)", headers: Self.curl).text, content)
+            try await visitor.expect(
+                206, "GET \(path)", headers: ["User-Agent": "curl/8", "Range": "bytes=0-1"])
+            expectEqual(
+                try await visitor.expect(200, "GET \(path)", headers: Self.curl).text, content)
             for method in ["GET", "HEAD"] {
                 try await visitor.expect(403, "\(method) \(path)", headers: Self.curl)
             }
@@ -90,7 +96,8 @@ import Testing
             let refused = try await visitor.expect(401, "GET \(path)", headers: Self.curl)
             expectTrue(refused.requiredHeader("www-authenticate").hasPrefix("Basic"))
             try await visitor.expect(401, "GET \(path)", headers: basic("wrong"))
-            expectEqual(try await visitor.expect(200, "GET \(path)", headers: basic("a:b")).text, "plan a")
+            expectEqual(
+                try await visitor.expect(200, "GET \(path)", headers: basic("a:b")).text, "plan a")
             let preview = try await visitor.expect(200, "GET \(path)", headers: Self.robots[0]).text
             expectEqual(["a.txt", "plans", "by ben"].filter { preview.contains($0) }, [])
             let opened = try await visitor.expect(303, "POST \(path)", text: "password=a%3Ab")
