@@ -242,7 +242,9 @@ import Wire
         var sender = Subject(ada)
         sender.scope = AccessScope(.uploader, on: DriveItem(folder, in: world.drive))
         func send(_ name: String) throws {
-            try world.change(world.put(path(name, from: folder), by: sender))
+            let put = world.put(path(name, from: folder))
+            try world.change(
+                PutFile(put.file, put.content, to: put.path, in: put.drive, by: sender))
         }
         for _ in 2...11 { try send("a.txt") }
         let names = try world.children(folder).map(\.name.description)

@@ -31,6 +31,9 @@ import Testing
                     .has(["sent_by": sender.isEmpty ? "Anonymous" : "Eve Ng"])
             }
             expectTrue(try await ben.get("audit?drive=ben").text.contains("sent by “Eve Ng”"))
+            try await ben.eventually {
+                try await ben.get("me/notifications").text.contains("Eve Ng")
+            }
             let edited = try await ben.put("\(plans)/a%20(2).txt", "edited")
             expectEqual(edited["sent_by"], nil)
             try await ben.get("files/\(edited.string("id"))/versions")

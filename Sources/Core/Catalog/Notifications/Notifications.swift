@@ -54,7 +54,7 @@ struct Notifications {
     func stored(
         by subject: Subject, from sender: String?, in folders: [Item], of tree: DriveTree
     ) throws(StoreError) {
-        guard let scope = subject.scope, scope.role == .uploader, let item = scope.item,
+        guard let sender, let item = subject.scope?.item,
             let folder = folders.first(where: { $0.number == item.number })
         else { return }
         try self.queue(
