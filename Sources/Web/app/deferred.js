@@ -19,6 +19,14 @@ export {showRewind} from "./files/rewind.js";
 
 export {PhotosView} from "./views/photos.js";
 
+export {NotificationsView} from "./views/notifications.js";
+
+export {copyInternalLink, copyLink, showShareDialog} from "./sharing/share.js";
+
+export {SharedByMeView} from "./views/shared-by-me.js";
+
+export {SharedWithMeView} from "./views/shared-with-me.js";
+
 export {TeamsView} from "./views/teams.js";
 
 export {TrashView} from "./views/trash.js";

@@ -12,7 +12,9 @@ async function start() {
     prefetch("/v1/changes");
     const username = cachedUser()?.username ?? (await user).json.username;
     const [drive = username] = names;
-    if (drive === username) prefetch("/v1/files" + queryString(queryToOpen([drive, ...names.slice(1)].join("/"))));
+    // An ID begins with its drive's name.
+    if (drive.split(":")[0] !== username) return;
+    prefetch("/v1/files" + queryString(queryToOpen([drive, ...names.slice(1)].join("/"))));
 }
 
 // The app repeats any request that fails here.

@@ -35,9 +35,12 @@ import Testing
         var subject = Subject(ada)
         subject.scope = AccessScope(.uploader, on: DriveItem(folder, in: ada.drive))
         let put = self.world.put(path("a", from: folder))
+        var details = FileDetails()
+        details.sender = "Eve"
+        let file = NewFile(size: put.file.size, etag: put.file.etag, details: details)
         for _ in 0..<count {
             try self.world.change(
-                PutFile(put.file, put.content, to: put.path, in: ada.drive, by: subject))
+                PutFile(file, put.content, to: put.path, in: ada.drive, by: subject))
         }
     }
 

@@ -48,6 +48,21 @@ import Testing
         }
     }
 
+    @Test func `the files that arrive through a file request are one notification`() throws {
+        try APIClient.run { ada, _ in
+            let folder = try await ada.expect(201, "POST folders", ["path": "ada/in"]).string("id")
+            let path = try await ada.link(folder, ["role": "uploader"]).string("path")
+            for name in ["a", "b", "c"] {
+                try await ada.anonymous.expect(
+                    200, "POST \(path)", body: Form.file(name, "x"), headers: Form.headers)
+                try await ada.wait(.milliseconds(400))
+            }
+            try await ada.wait(.seconds(1))
+            let entry: JSONValue = ["kind": "filesReceived", "count": 3, "actors": ["Anonymous"]]
+            try await ada.get(Self.inbox).has(["unread": 1, "notifications": [entry]])
+        }
+    }
+
     @Test func `members learn that an administrator has joined their team`() throws {
         try APIClient.run { ada, ben in
             try await ada.createTeam((ben, "editor"))

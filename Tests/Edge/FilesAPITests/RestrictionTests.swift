@@ -30,7 +30,7 @@ import Testing
                 "attributes%5B0%5D%5Bkey%5D=download&attributes%5B0%5D%5Benabled%5D=false",
             ]
             for form in rejected.flatMap({ ["\(user)&\($0)", "\(link)&\($0)"] }) + [
-                "\(user)&expireDate=2099-01-01", "\(user)&password=x", "\(link)&shareWith=ben",
+                "\(user)&expireDate=2001-01-01", "\(user)&password=x", "\(link)&shareWith=ben",
             ] {
                 #expect(try await Self.ocs(ada, "POST", "", form).status == .badRequest, "\(form)")
             }
@@ -48,7 +48,7 @@ import Testing
                 #expect(share?["permissions"] == .integer(permissions), "\(form)")
             }
             let id = try #require(try await Self.ocs(ada, "POST", "", user).data?["id"]?.text)
-            for form in ["permissions=5", "expireDate=2099-01-01"] {
+            for form in ["permissions=5", "password=x"] {
                 #expect(try await Self.ocs(ada, "PUT", "/\(id)", form).status == .badRequest)
             }
         }

@@ -75,6 +75,7 @@ import Testing
                 .has(["permissions": 1, "item_type": "folder", "path": "/given"]).string("id")
             expectTrue(Int32(id) ?? 0 > 0, id)
             try await dora.ocs("GET \(Self.shares)").has([["id": .text(id), "share_with": "carl"]])
+            try await carl.api.accept(try await dora.id(of: "given"))
             try await carl.waitFor("given (dora)/", permissions: "SGDNV")
             try await carl.expectFile("given (dora)/a.txt", "old")
             try await carl.ocs("GET \(Self.shares)?shared_with_me=true")
@@ -84,6 +85,8 @@ import Testing
             // All permissions make an editor, because a manager could delete permanently.
             try await dora.ocs("PUT \(Self.shares)/\(id)", "permissions=31")
                 .has(["id": .text(id), "permissions": 15])
+            try await dora.ocs("PUT \(Self.shares)/\(id)", "expireDate=2099-12-31")
+                .has(["permissions": 15, "expiration": "2099-12-31 00:00:00"])
             try await carl.expect(204, "PUT given (dora)/a.txt", "x")
             try await dora.ocs("DELETE \(Self.shares)/\(id)")
             try await dora.ocs("GET \(Self.shares)/\(id)", status: 404)
@@ -160,6 +163,7 @@ import Testing
                 "files_sharing.default_permissions")
             try await dora.ocs("POST \(Self.shares)", "path=%2Fgiven&shareType=1&shareWith=crew")
                 .has(["share_type": 1, "permissions": permissions])
+            try await carl.api.accept(try await dora.id(of: "given"))
             try await carl.waitFor("given (dora)/", permissions: "SGNVCK")
             try await carl.create("given (dora)/a")
         }
@@ -169,10 +173,9 @@ import Testing
         try DAVClient.run(.nextcloud) { dora, carl in
             try await dora.capabilities().has(["files_sharing": ["resharing": true]])
             try await dora.create("given/")
-            let grants = "/v1/files/\(try await dora.id(of: "given"))/grants"
             for (role, flags, status) in [("editor", "SGDNVCK", 403), ("manager", "SRGDNVCK", 200)]
             {
-                try await dora.api.call("POST", grants, ["username": "carl", "role": .text(role)])
+                try await dora.share("given", with: carl, as: role)
                 try await carl.waitFor("given (dora)/", permissions: flags)
                 expectEqual(try await carl.property("oc:permissions", of: "given (dora)/"), flags)
                 try await carl.ocs(

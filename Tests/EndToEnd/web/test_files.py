@@ -88,7 +88,7 @@ def test_the_viewer_steps_through_images_and_history_leads_back_through_folders(
     ada.expect_accessible()
     ada.key("ArrowRight")
     ada.key("Escape")
-    expect(ada.page).to_have_url(re.compile(r"/trip/photos$"))
+    expect(ada.page).to_have_url(re.compile(r"#/files/[^/]+:[^/]+$"))
     ada.page.reload()
     expect(ada.link("beach 2.png")).to_be_visible()
     ada.page.go_back()

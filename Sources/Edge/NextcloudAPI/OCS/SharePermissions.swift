@@ -59,8 +59,8 @@ enum SharePermissions {
         if isLink, form["shareWith"] != nil {
             throw .malformed("A link can't be limited to one recipient. Share with the user")
         }
-        if !isLink, form["expireDate"] != nil || form["password"] != nil {
-            throw .malformed("Only links can have an expiration date or a password")
+        if !isLink, form["password"] != nil {
+            throw .malformed("Only links can have a password")
         }
     }
 

@@ -40,7 +40,7 @@ export class Notifications extends EventTarget {
         this.#channel.close();
     }
 
-    /** A counter that increases with each possible change of a drive or shared folder. */
+    /** A counter that increases with each possible change of a drive or shared folder, or of the "account". */
     countFor(id) {
         return this.#countOfAll + (this.#counts.get(id) ?? 0);
     }
@@ -74,7 +74,7 @@ export class Notifications extends EventTarget {
     /** Resolves when the socket closes, with whether it was ever open. */
     #listen(edge, signal) {
         return new Promise(resolve => {
-            const socket = new WebSocket(`${edge.origin.replace(/^http/, "ws")}/v1/notifications`);
+            const socket = new WebSocket(`${edge.origin.replace(/^http/, "ws")}/v1/notifications?account=true`);
             let wasOpen = false;
             const disconnect = () => {
                 if (this.#disconnect === disconnect) this.#disconnect = null;

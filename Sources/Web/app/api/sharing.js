@@ -6,8 +6,9 @@ export function grantsOn(file) {
     return send("GET", `files/${file.id}/grants`).then(response => response.grants);
 }
 
-export function grant(file, username, role) {
-    return send("POST", `files/${file.id}/grants`, {body: {username, role}});
+/** @param expires a date, null for never, or undefined to keep that of an existing grant */
+export function grant(file, username, role, expires) {
+    return send("POST", `files/${file.id}/grants`, {body: {username, role, expires_at: expires}});
 }
 
 export function revoke(file, username) {
@@ -41,8 +42,18 @@ export function sharedWithMe(options) {
     return send("GET", "shares/with-me", options).then(response => response.shares);
 }
 
-export function hideShare(file, hidden) {
-    return send("PATCH", `shares/with-me/${file.id}`, {body: {hidden}});
+/** @param state "accepted" or "declined" */
+export function answerShare(id, state) {
+    return send("PATCH", `shares/with-me/${id}`, {body: {state}});
+}
+
+/** @returns `{notifications, unread}` */
+export function inbox(options) {
+    return send("GET", "me/notifications", options);
+}
+
+export function markRead(notifications) {
+    return send("POST", "me/notifications/read", {body: {ids: notifications.map(({id}) => id)}});
 }
 
 /** @returns `{grants, links}` for all of the user's files */

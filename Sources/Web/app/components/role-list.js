@@ -34,7 +34,7 @@ export class RoleList {
         this.#picker.input.focus();
     }
 
-    /** @param entries `{name, role, title, detail, isTeam, isFixed, tag}` */
+    /** @param entries `{name, role, title, detail, isTeam, isFixed, tag, control}`; `control` is an additional button */
     show(entries) {
         this.#list.replaceChildren(...entries.map(entry => this.#createRow(entry)));
     }
@@ -48,17 +48,19 @@ export class RoleList {
         await this.#options.load();
     }
 
-    #createRow({name, role, title = name, detail = "", isTeam = false, isFixed = false, tag = null}) {
+    #createRow({name, role, title = name, detail = "", isTeam = false, isFixed = false, tag = null, control = null}) {
         return element("li", {}, icon(isTeam ? "users" : "user"),
             element("div", {}, element("strong", {}, title), element("small", {}, detail)),
             tag ? element("span", {class: "tag"}, tag)
-                : isFixed ? element("span", {class: "hint"}, titleOfRole(role)) : this.#createControls(name, role));
+                : isFixed ? element("span", {class: "hint"}, titleOfRole(role))
+                    : this.#createControls(name, role, control));
     }
 
-    #createControls(name, role) {
+    #createControls(name, role, control) {
         return [
             select(this.#options.roles, role, {"aria-label": `Role for ${name}`,
                 onchange: event => this.#change(name, event.target.value)}),
+            control,
             iconButton("close", this.#options.removeLabel(name), () => this.#remove(name)),
         ];
     }

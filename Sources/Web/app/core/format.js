@@ -45,6 +45,12 @@ export function month(text) {
     return `${months[time.getMonth()]} ${time.getFullYear()}`;
 }
 
+/** The local date in the format of date inputs. */
+export function inputDay(time) {
+    const two = number => String(number).padStart(2, "0");
+    return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
+}
+
 export function fullDate(text) {
     const time = new Date(text);
     return `${time.getDate()} ${months[time.getMonth()]} ${time.getFullYear()} at ${clock(time)}`;

@@ -19,6 +19,11 @@ export function linkToPath(path) {
     return linkTo("files", ...path.split("/"));
 }
 
+/** The route of a file or folder by its ID. Unlike a path, it is the same for everyone who has access. */
+export function linkToFile({id}) {
+    return linkTo("files", id).replace("%3A", ":");
+}
+
 export function navigate(link, {replace = false} = {}) {
     if (!replace) {
         location.hash = link;

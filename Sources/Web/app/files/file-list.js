@@ -2,7 +2,7 @@
 
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
-import {element} from "../core/dom.js";
+import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {linkToPath} from "../core/route.js";
 import {downloadAttributes} from "./downloads.js";
@@ -77,7 +77,7 @@ export class FileList {
 }
 
 const columns = [
-    {key: "name", title: "Name", sorts: true, cell: file => [nameCell(file), favoriteMark(file)]},
+    {key: "name", title: "Name", sorts: true, cell: file => [nameCell(file), sharingMarks(file), favoriteMark(file)]},
     {key: "modified", title: "Modified", sorts: true, cell: file => element("span",
         {title: format.fullDate(changedAt(file))}, format.date(changedAt(file)))},
     {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
@@ -95,6 +95,13 @@ function nameCell(file) {
         file.locked_by
             ? element("small", {class: "lock"}, `Locked by ${file.locked_by}`)
             : element("small", {}, `${format.date(changedAt(file))} · ${format.size(file.size)}`));
+}
+
+function sharingMarks({shared, has_links: hasLinks}) {
+    if (!shared && !hasLinks) return null;
+    const title = !hasLinks ? "Shared" : shared ? "Shared with users and by link" : "Shared by link";
+    return element("span", {class: "marks", role: "img", "aria-label": title, title},
+        shared ? icon("users") : null, hasLinks ? icon("link") : null);
 }
 
 function readOrder() {

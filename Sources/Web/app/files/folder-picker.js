@@ -1,12 +1,12 @@
 // A dialog for picking a destination in the user's drive, team drives and shared folders.
 
 import * as drive from "../api/drive.js";
-import {sharedWithMe} from "../api/sharing.js";
 import {openDialog} from "../components/dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
-import {folderName, isOwn, ownDrivePath, cacheSharedName} from "../core/locations.js";
+import {folderName, ownDrivePath} from "../core/locations.js";
 import {canEdit} from "../core/roles.js";
+import {readShares} from "../sharing/received.js";
 
 /**
  * @param start a file whose folder is expanded initially
@@ -36,15 +36,9 @@ export async function pickFolder({title, action, start, excluded}) {
 
 /** The user's drive, and the team drives and shared folders that they can edit. */
 async function findRoots() {
-    const [own, drives, shares] = await Promise.all([drive.find(ownDrivePath()), drive.drives(), sharedWithMe()]);
-    // A shared drive appears in both lists.
-    const sharedIDs = new Set(shares.map(({file}) => file.id));
-    const teams = drives.filter(other => canEdit(other) && !isOwn(other.name) && !sharedIDs.has(other.id))
-        .map(({id, name, role}) => ({id, name, role, kind: "folder", path: name, parent_id: null}));
-    const shared = shares.filter(({file, hidden}) => file.kind === "folder" && canEdit(file) && !hidden)
-        .map(({file}) => file);
-    shared.forEach(cacheSharedName);
-    return [own, ...teams, ...shared];
+    const [own, shares] = await Promise.all([drive.find(ownDrivePath()), readShares()]);
+    const folders = shares.filter(share => share.kind === "folder" && canEdit(share) && share.state !== "declined");
+    return [own, ...folders.filter(({isDrive}) => isDrive), ...folders.filter(({isDrive}) => !isDrive)];
 }
 
 class FolderTree {

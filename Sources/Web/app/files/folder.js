@@ -85,8 +85,9 @@ export class Folder {
         // Unlocking a file doesn't advance its change number.
         const isUnlocked = file.locked_by === null && known?.change === file.change;
         if (known && BigInt(known.change) >= BigInt(file.change) && !isUnlocked) return false;
-        // Changes include neither the path nor the user's role.
-        this.#files.set(file.id, {...file, path: `${this.file.path}/${file.name}`, role: this.file.role});
+        // Changes include neither the path, nor the user's role, nor whether the file is shared.
+        const marks = known && {shared: known.shared, has_links: known.has_links};
+        this.#files.set(file.id, {...file, ...marks, path: `${this.file.path}/${file.name}`, role: this.file.role});
         return true;
     }
 }

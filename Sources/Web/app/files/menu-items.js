@@ -13,6 +13,11 @@ export function menuItems(files, {role, actions, rename, share}) {
     const isChangeable = canEdit({role});
     return [
         isOne && canShare({role}) && {text: "Share", icon: "share", run: () => share(files[0])},
+        isOne && (canShare({role})
+            ? {text: "Copy link", icon: "link", isMenuOnly: true,
+                run: async () => (await loadDeferred()).copyLink(files[0])}
+            : {text: "Copy internal link", icon: "link", isMenuOnly: true,
+                run: async () => (await loadDeferred()).copyInternalLink(files[0])}),
         {text: "Download", icon: "download", run: () => actions.download(files)},
         isOne && isChangeable && {text: "Rename", icon: "rename", key: "F2", run: () => rename(files[0])},
         isChangeable && {text: "Move", icon: "move", run: () => actions.chooseAndMove(files)},

@@ -1,17 +1,17 @@
-// The share dialog.
+// Opens the share dialog, which is in the second bundle.
 
-import {openDialog} from "../components/dialog.js";
-import {LinksSection} from "./links.js";
-import {UsersSection} from "./users.js";
+import {showError} from "../components/toasts.js";
+import {loadDeferred} from "../core/deferred.js";
+
+/** Dispatches `change` when the user may have changed an item's grants or links. */
+export const sharingEvents = new EventTarget();
 
 /** Resolves when the dialog closes. */
 export async function openShareDialog(file, user) {
-    const users = new UsersSection(file, user);
-    const links = new LinksSection(file);
-    const opened = openDialog({
-        title: `Share “${file.name}”`, kind: "sharing", content: [users.element, links.element],
-    });
-    users.focus();
-    await Promise.all([users.load(), links.load()]);
-    await opened.finished;
+    try {
+        await (await loadDeferred()).showShareDialog(file, user);
+    } catch (error) {
+        showError(error, `Couldn’t share “${file.name}”`);
+    }
+    sharingEvents.dispatchEvent(new Event("change"));
 }

@@ -181,7 +181,7 @@ export class LinksSection {
 
 /** An expired link may keep its past date until the user picks another. */
 function expiryField(link) {
-    const dayAfter = days => dayOf(new Date(Date.now() + days * millisecondsPerDay));
+    const dayAfter = days => format.inputDay(new Date(Date.now() + days * millisecondsPerDay));
     const kept = expiryDateOf(link);
     const today = dayAfter(0);
     const earliest = day => day !== "" && day === kept && day < today ? day : today;
@@ -219,13 +219,7 @@ function optionsOf({label, title, role = "viewer", expiryDate, password, downloa
 }
 
 function expiryDateOf(link) {
-    return link?.expires_at ? dayOf(new Date(link.expires_at)) : "";
-}
-
-/** The local date in the format of date inputs. */
-function dayOf(time) {
-    const two = number => String(number).padStart(2, "0");
-    return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
+    return link?.expires_at ? format.inputDay(new Date(link.expires_at)) : "";
 }
 
 /** Subtracts a margin, so that the link never expires on the following day. */

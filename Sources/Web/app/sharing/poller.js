@@ -1,5 +1,5 @@
-// Reloads a visible list after each notification and also periodically, because the server sends no notification when a
-// share is revoked.
+// Reloads a visible list after each notification and also periodically, because the socket may be closed, and
+// doesn't report changes of links and grants.
 
 const pollIntervalMilliseconds = {open: 15_000, closed: 3_000, connecting: 3_000};
 /** Notifications arrive in bursts. */

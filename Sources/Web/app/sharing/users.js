@@ -1,10 +1,13 @@
 // The share dialog's section for users and teams and their roles.
 
-import {allUsers} from "../api/accounts.js";
 import {grant, grantsOn, revoke} from "../api/sharing.js";
 import {teams} from "../api/teams.js";
+import {showFormDialog} from "../components/dialog.js";
+import {field} from "../components/form.js";
 import {RoleList} from "../components/role-list.js";
 import {toast, showError} from "../components/toasts.js";
+import {iconButton} from "../core/dom.js";
+import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
 import {rolesFor} from "../core/roles.js";
 
@@ -38,12 +41,9 @@ export class UsersSection {
 
     async load() {
         try {
-            const [grants, known, users] = await Promise.all([
-                grantsOn(this.#file), teams(), this.#user.administrator ? allUsers() : [],
-            ]);
-            const candidates = [...users, ...known.flatMap(({members}) => members)];
-            const displayNames = new Map([...grants, ...candidates, this.#user]
-                .map(({username, display_name: displayName}) => [username, displayName]));
+            const [grants, known] = await Promise.all([grantsOn(this.#file), teams()]);
+            const displayNames = new Map([...grants, ...known, this.#user]
+                .map(({username, name, display_name: displayName}) => [username ?? name, displayName]));
             const teamNames = known.map(({name}) => name);
             const owner = {name: this.#file.owner, tag: "Owner"};
             this.#list.show([owner, ...grants.map(given => this.#describe(given))].map(entry => ({
@@ -56,16 +56,38 @@ export class UsersSection {
     }
 
     #titleOf(name, displayName) {
-        const title = displayName ? `${displayName} (${name})` : name;
+        const title = displayName && displayName !== name ? `${displayName} (${name})` : name;
         return name === this.#user.username ? `${title} (you)` : title;
     }
 
     /** Inherited roles are changed on the ancestor, and users can't change their own role. */
-    #describe({username, role, through}) {
+    #describe(given) {
+        const {username, role, through, expires_at: expires} = given;
         const isInherited = through.id !== this.#file.id;
         return {
             name: username, role, isFixed: isInherited || username === this.#user.username,
-            detail: isInherited ? `Inherited from “${folderName(through)}”` : "",
+            detail: [isInherited && `Inherited from “${folderName(through)}”`,
+                expires && `Expires on ${format.day(expires)}`].filter(Boolean).join(" · "),
+            control: iconButton("calendar", `Expiry date for ${username}`, () => this.#setExpiry(username)),
         };
+    }
+
+    async #setExpiry(username) {
+        // The role may have been changed since the list was loaded.
+        const grants = await grantsOn(this.#file).catch(error => showError(error, "Couldn’t load sharing settings"));
+        const given = grants?.find(other => other.username === username && other.through.id === this.#file.id);
+        const isSaved = given && await showFormDialog({
+            title: `Expiry date for ${username}`, action: "Save",
+            content: field("Expiry date", "expires_at", {
+                type: "date", value: given.expires_at ? format.inputDay(new Date(given.expires_at)) : "",
+                min: format.inputDay(new Date()), max: "2200-01-01",
+                hint: "Access ends after this day. Leave empty for no expiry",
+            }),
+            save: ({expires_at: day}) =>
+                grant(this.#file, username, given.role, day ? new Date(`${day}T23:59:59`) : null),
+        });
+        if (!isSaved) return;
+        await this.load();
+        this.focus();
     }
 }

@@ -7,27 +7,30 @@ import {openMenu} from "../components/menu.js";
 import {toast} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {canEdit} from "../core/roles.js";
-import {navigate, linkTo, linkToPath} from "../core/route.js";
+import {isOwn, rootOf} from "../core/locations.js";
+import {canEdit, canRead} from "../core/roles.js";
+import {navigate, linkTo, linkToFile, linkToPath} from "../core/route.js";
 import {FileActions} from "../files/actions.js";
 import {Breadcrumbs} from "../files/breadcrumbs.js";
 import {readFiles, writeFiles} from "../files/clipboard.js";
 import {DragAndDrop} from "../files/drag-and-drop.js";
 import {DriveViewer} from "../files/drive-viewer.js";
 import {FileList} from "../files/file-list.js";
-import {viewerOf} from "../files/file-types.js";
+import {iconOf, viewerOf} from "../files/file-types.js";
 import {FolderFeed} from "../files/folder-feed.js";
 import {Folder} from "../files/folder.js";
 import {menuItems} from "../files/menu-items.js";
 import {editName} from "../files/rename.js";
 import {Toolbar} from "../files/toolbar.js";
-import {openShareDialog} from "../sharing/dialog.js";
+import {openShareDialog, sharingEvents} from "../sharing/dialog.js";
 import {filesOfClipboard} from "../uploads/sources.js";
 
 /** Coalesces bursts of changes into one render. */
 const renderThrottleMilliseconds = 100;
 /** The delay before reloading the folder after a change elsewhere. It grows with the folder's size. */
 const reloadDelayMilliseconds = {min: 1_500, perFile: 2};
+/** The number of shares that an empty drive offers. */
+const maxStartLinks = 6;
 
 export class FilesView {
     /** This view waits for the feed itself, except for a prefetched folder. */
@@ -75,7 +78,7 @@ export class FilesView {
         this.#toolbar = this.#createToolbar();
         this.#viewer = new DriveViewer({
             user: context.user, actions: this.#actions,
-            onShow: file => navigate(linkToPath(file.path), {replace: true}),
+            onShow: file => navigate(linkToFile(file), {replace: true}),
             onClose: () => this.#closeViewer(),
         });
         this.element = element("div", {class: "view files"},
@@ -85,36 +88,64 @@ export class FilesView {
         this.#listen();
     }
 
-    /** Opens the folder or file that the route's segments name. */
+    /** Opens the folder or file that the route's segments name, by its path or its ID. */
     async open(names) {
-        const path = (names.length > 0 ? names : [this.#context.user.username]).join("/");
-        const isPrefetched = drive.isPrefetched(path);
+        const route = location.hash;
+        const wanted = (names.length > 0 ? names : [this.#context.user.username]).join("/");
+        const isPrefetched = drive.isPrefetched(wanted);
         if (!isPrefetched) await this.#context.feed.ready;
         this.#stopLoading();
-        const shown = this.#folder?.files.find(file => file.path === path && file.kind !== "folder");
+        const isWanted = ({id, path}) => id === wanted || path === wanted;
+        const shown = this.#folder?.files.find(file => isWanted(file) && file.kind !== "folder");
         if (shown) {
             if (!this.#viewer.isOpen) this.#isViewerAfterList = true;
             // Stored in the history entry, so that it survives a reload.
             if (this.#isViewerAfterList) history.replaceState({isAfterList: true}, "");
+            showAddress(shown, route);
             this.#view(shown);
             return;
         }
         this.#viewer.hide();
-        this.#breadcrumbs.show(path);
-        if (this.#folder?.file.path === path) return;
+        if (this.#folder && isWanted(this.#folder.file)) {
+            this.#showPath(this.#folder.file.path);
+            return showAddress(this.#folder.file, route);
+        }
         const {signal} = this.#loading;
         this.element.classList.add("loading");
+        // An ID doesn't say which changes to follow, so its listing precedes the subscription.
+        const isID = names.length === 1 && wanted.includes(":");
+        const early = isID && await this.#openByID(wanted, signal);
+        const path = isID ? early.file.path : wanted;
+        this.#showPath(path);
         await this.#feed.follow(path);
-        const {file, page} = await drive.open(path, {signal});
+        const {file, page} = early || await drive.open(path, {signal});
+        signal.throwIfAborted();
         const isFolder = file.kind === "folder";
         // The user can't see the parent of a file that is shared by itself.
         if (!isFolder && file.parent_id === null) return navigate(linkTo("shared", path), {replace: true});
+        showAddress(file, route);
         await this.#load(isFolder ? file : await drive.get(file.parent_id), {signal, page});
         this.#isViewerAfterList = history.state?.isAfterList === true;
         if (!isFolder) this.#view(file);
-        if (!isPrefetched) return;
+        if (!isPrefetched && !isID) return;
         await this.#context.feed.ready;
         if ((await drive.get(file.id)).change !== file.change) this.#scheduleReload();
+    }
+
+    async #openByID(id, signal) {
+        try {
+            const opened = await drive.open(id, {signal});
+            if (opened.file.status === "deleted") throw new Problem(404);
+            return opened;
+        } catch (error) {
+            if (!signal.aborted) this.#showPath(this.#context.user.username);
+            throw error;
+        }
+    }
+
+    #showPath(path) {
+        this.#breadcrumbs.show(path);
+        this.#context.navigation.mark("files", isOwn(path) ? null : rootOf(path));
     }
 
     /** Shows why the folder couldn't be loaded. */
@@ -188,6 +219,10 @@ export class FilesView {
         this.#feed.addEventListener("role", () => {
             this.#follow();
             if (this.#folder) this.#scheduleReload();
+        }, {signal});
+        sharingEvents.addEventListener("change", () => { if (this.#folder) this.#scheduleReload(); }, {signal});
+        this.#context.received.addEventListener("change", () => {
+            if (this.#folder?.files.length === 0) this.#show();
         }, {signal});
         document.addEventListener("paste", event => this.#paste(event), {signal});
         document.addEventListener("copy", event => this.#copy(event), {signal});
@@ -291,12 +326,17 @@ export class FilesView {
         const {files, isComplete} = this.#folder;
         this.#list.show(files);
         this.#showSearchStatus();
+        const shares = this.#context.received.shares.filter(share => share.state !== "declined" && canRead(share));
         if (this.#list.shown.length > 0 || !isComplete) {
             this.#message.replaceChildren();
         } else if (files.length > 0) {
             this.#showMessage("search", "No results", `Nothing in this folder matches “${this.#toolbar.text}”.`);
         } else if (!this.#canEdit) {
             this.#showMessage("folder", "This folder is empty", `${this.#folder.file.owner} shared it with you.`);
+        } else if (this.#folder.file.path === this.#context.user.username && shares.length > 0) {
+            this.#showMessage("share", "You have no files of your own yet", "These have been shared with you:",
+                element("div", {class: "start-links"}, shares.slice(0, maxStartLinks).map(share => element("a",
+                    {class: "button", href: linkToFile(share)}, icon(iconOf(share)), element("span", {}, share.name)))));
         } else {
             this.#showMessage("upload", "This folder is empty", "Drop files here to upload them.",
                 button("Upload files", () => this.#choose(), {kind: "primary"}));
@@ -423,4 +463,10 @@ export class FilesView {
         else this.#context.uploader.upload(filesOfClipboard(event.clipboardData), folder);
         event.preventDefault();
     }
+}
+
+/** Puts an item's ID in the address bar, unless the user has left `route`. A drive's name is as good as its ID. */
+function showAddress(file, route) {
+    if (location.hash !== route || route === linkToFile(file) || !/[/:]/.test(file.path)) return;
+    history.replaceState(history.state, "", linkToFile(file));
 }

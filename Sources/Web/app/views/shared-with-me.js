@@ -1,42 +1,41 @@
 // The items that others have shared with the user.
 
-import {drives} from "../api/drive.js";
-import {hideShare, sharedWithMe} from "../api/sharing.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {selectionBar} from "../components/selection-bar.js";
 import {tabs} from "../components/tabs.js";
-import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {isOwn, cacheSharedName} from "../core/locations.js";
 import {canRead, canShare, titleOfRole} from "../core/roles.js";
-import {navigate, linkTo, linkToPath} from "../core/route.js";
+import {navigate, linkTo, linkToFile, linkToPath} from "../core/route.js";
 import {downloadAttributes} from "../files/downloads.js";
 import {FileActions} from "../files/actions.js";
 import {DriveViewer} from "../files/drive-viewer.js";
 import {iconOf, viewerOf} from "../files/file-types.js";
 import {openShareDialog} from "../sharing/dialog.js";
 import {Poller} from "../sharing/poller.js";
+import {readShares} from "../sharing/received.js";
 
 export class SharedWithMeView {
     element;
     #user;
     #uploader;
+    #received;
     #actions;
     #grid;
     #viewer;
     #poller;
     #bar = element("div", {class: "bar"});
     #message = element("div", {class: "message"});
-    #showHidden;
+    #showDeclined;
     /** Files, merged with the properties of their shares. */
     #entries = [];
-    #isShowingHidden = false;
+    #isShowingDeclined = false;
     /** The path of the file in the route, if any. */
     #path = null;
 
-    constructor({user, feed, notifications, uploader}) {
+    constructor({user, feed, notifications, uploader, received}) {
+        this.#received = received;
         this.#uploader = uploader;
         this.#user = user;
         this.#actions = new FileActions(feed);
@@ -48,13 +47,13 @@ export class SharedWithMeView {
         });
         this.#poller = new Poller(
             {notifications, read: readShares, onRead: shares => this.#update(shares)});
-        this.#showHidden = button("Show hidden", () => {
-            this.#isShowingHidden = !this.#isShowingHidden;
+        this.#showDeclined = button("Show declined", () => {
+            this.#isShowingDeclined = !this.#isShowingDeclined;
             this.#show();
-        }, {icon: "hidden", hidden: true, "aria-label": "Show hidden"});
+        }, {icon: "hidden", hidden: true, "aria-label": "Show declined"});
         this.element = element("div", {class: "view shared"},
             element("header", {class: "top"}, tabs("shared"),
-                element("div", {class: "tools"}, this.#showHidden), this.#bar),
+                element("div", {class: "tools"}, this.#showDeclined), this.#bar),
             this.#grid.element, this.#message);
     }
 
@@ -70,17 +69,16 @@ export class SharedWithMeView {
     }
 
     #update(shares) {
-        this.#entries = shares.map(({file, ...share}) => ({...file, ...share}));
-        this.#entries.forEach(cacheSharedName);
+        this.#entries = shares;
         this.#show();
         this.#view();
     }
 
     #show() {
-        const shown = this.#entries.filter(({hidden}) => this.#isShowingHidden || !hidden);
+        const shown = this.#entries.filter(({state}) => this.#isShowingDeclined || state !== "declined");
         this.#grid.show(shown);
-        this.#showHidden.hidden = !this.#entries.some(({hidden}) => hidden);
-        this.#showHidden.setAttribute("aria-pressed", this.#isShowingHidden);
+        this.#showDeclined.hidden = !this.#entries.some(({state}) => state === "declined");
+        this.#showDeclined.setAttribute("aria-pressed", this.#isShowingDeclined);
         this.#message.replaceChildren(...(shown.length > 0 ? [] : [icon("share"),
             element("h2", {}, "Nothing has been shared with you yet"),
             element("p", {}, "Files and folders that others share with you appear here.")]));
@@ -90,16 +88,22 @@ export class SharedWithMeView {
     #view() {
         const files = this.#entries.filter(file => file.kind !== "folder" && viewerOf(file) !== null);
         const file = files.find(({path}) => path === this.#path);
-        if (file) this.#viewer.show(file, files);
-        else this.#viewer.hide();
+        if (!file) return this.#viewer.hide();
+        this.#viewer.show(file, files);
+        // That route leads back here, but works for the file's owner too.
+        if (location.hash === linkTo("shared", file.path)) history.replaceState(null, "", linkToFile(file));
     }
 
     #createGrid() {
         return new Grid({
             label: "Shared with me",
             columns: [
-                {key: "name", title: "Name", cell: file => element("div", {class: "names"}, createLink(file),
-                    element("small", {}, `${file.shared_by} · ${titleOfRole(file.role).toLowerCase()}`))},
+                {key: "name", title: "Name", cell: file => [
+                    element("div", {class: "names"}, createLink(file),
+                        element("small", {}, `${file.shared_by} · ${titleOfRole(file.role).toLowerCase()}`)),
+                    file.state !== "accepted"
+                        && element("span", {class: "tag"}, file.state === "pending" ? "Pending" : "Declined"),
+                ]},
                 {key: "user", title: "Shared by", cell: file => element("span", {}, file.shared_by)},
                 {key: "modified", title: "Shared", cell: file => element("span",
                     {title: file.shared_at && format.fullDate(file.shared_at)},
@@ -120,8 +124,10 @@ export class SharedWithMeView {
     }
 
     #menuItems(files) {
-        const isHidden = files.every(({hidden}) => hidden);
+        // Team drives need no answer.
+        const allows = answer => !files.some(({isDrive}) => isDrive) && files.some(({state}) => state !== answer);
         return [
+            allows("accepted") && {text: "Accept", icon: "check", run: () => this.#answer(files, "accepted")},
             files.length === 1 && canShare(files[0])
                 && {text: "Share", icon: "share", run: () => openShareDialog(files[0], this.#user)},
             files.length === 1 && !canRead(files[0])
@@ -130,35 +136,15 @@ export class SharedWithMeView {
                 && {text: "Download", icon: "download", run: () => this.#actions.download(files)},
             files.every(canRead)
                 && {text: "Copy", icon: "copy", run: () => this.#actions.chooseAndCopy(files)},
-            // Team drives can't be hidden.
-            !files.some(({isDrive}) => isDrive) && (isHidden
-                ? {text: "Unhide", icon: "shown", run: () => this.#hide(files, false)}
-                : {text: "Hide", icon: "hidden", run: () => this.#hide(files, true)}),
+            allows("declined") && {text: "Decline", icon: "block", run: () => this.#answer(files, "declined")},
         ].filter(Boolean);
     }
 
-    async #hide(files, isHidden) {
-        try {
-            await Promise.all(files.map(file => hideShare(file, isHidden)));
-            const action = {text: "Undo", run: () => this.#hide(files, !isHidden)};
-            toast(`${format.items(files)} ${isHidden ? "hidden" : "unhidden"}`, {action});
-        } catch (error) {
-            showError(error, `Couldn’t ${isHidden ? "hide" : "unhide"} ${format.items(files)}`);
-        }
+    async #answer(files, state) {
+        await this.#received.answer(files, state);
         this.#grid.clearSelection();
         await this.#poller.refresh();
     }
-}
-
-/** Returns the user's shares and team drives. */
-async function readShares(options) {
-    const [shares, known] = await Promise.all([sharedWithMe(options), drives(options)]);
-    const shared = new Set(shares.map(({file}) => file.id));
-    const others = known.filter(({id, name}) => !isOwn(name) && !shared.has(id));
-    return [...shares, ...others.map(({id, name, role, file_bytes: size}) => ({
-        file: {id, name, role, size, kind: "folder", path: name, parent_id: null},
-        isDrive: true, hidden: false, shared_by: "Team", shared_at: null,
-    }))];
 }
 
 function createLink(file) {

@@ -11,12 +11,13 @@ import {showError} from "../components/toasts.js";
 import {loadDeferred} from "../core/deferred.js";
 import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {isOwn, setOwnDrive} from "../core/locations.js";
+import {setOwnDrive} from "../core/locations.js";
 import {currentRoute, linkTo} from "../core/route.js";
 import {setTitle} from "../core/title.js";
 import {loadFavorites} from "../files/favorites.js";
 import {showRunningJobs} from "../files/jobs.js";
 import {showMassDeletions} from "../files/mass-deletions.js";
+import {Received} from "../sharing/received.js";
 import {interruptedUploads} from "../uploads/interrupted.js";
 import {UploadPanel} from "../uploads/panel.js";
 import {UploadQueue} from "../uploads/queue.js";
@@ -24,17 +25,16 @@ import {unsentGroups} from "../uploads/unsent.js";
 import {Uploader} from "../uploads/uploader.js";
 import {loadLibraries} from "../vendor/load.js";
 import {FilesView} from "./files.js";
-import {SharedByMeView} from "./shared-by-me.js";
-import {SharedWithMeView} from "./shared-with-me.js";
+import {Navigation} from "./navigation.js";
 
 /**
  * All views. The first is the default. Those without an icon appear under the `section` of another. A `View` that
  * is a string names an export of deferred.js.
  *
- * A view is constructed with `{user, feed, notifications, uploader, refresh, cluster}`. It has an `element`,
- * `open(names)`, which receives the rest of the route, and `close()`. `open` is called once the feed is ready, unless
- * the view sets `awaitsFeed`, and again after `refresh()`. The optional `fail(error)` handles errors of `open`, and the
- * optional `showUsage(drive)` receives changes of the storage usage.
+ * A view is constructed with `{user, feed, notifications, received, navigation, uploader, refresh, cluster}`. It has
+ * an `element`, `open(names)`, which receives the rest of the route, and `close()`. `open` is called once the feed is
+ * ready, unless the view sets `awaitsFeed`, and again after `refresh()`. The optional `fail(error)` handles errors of
+ * `open`, and the optional `showUsage(drive)` receives changes of the storage usage.
  */
 const views = [
     {name: "files", title: "Files", icon: "folder", View: FilesView},
@@ -43,9 +43,10 @@ const views = [
     {name: "favorites", title: "Favorites", icon: "star", View: "FavoritesView"},
     {name: "activity", title: "Activity", section: "recent", View: "ActivityView"},
     {name: "search", title: "Search", section: "files", View: "SearchView"},
-    {name: "shared", title: "Shared with me", icon: "share", View: SharedWithMeView},
-    {name: "shared-by-me", title: "Shared by me", section: "shared", View: SharedByMeView},
+    {name: "shared", title: "Shared with me", icon: "share", View: "SharedWithMeView"},
+    {name: "shared-by-me", title: "Shared by me", section: "shared", View: "SharedByMeView"},
     {name: "trash", title: "Trash", icon: "trash", View: "TrashView"},
+    {name: "notifications", title: "Notifications", icon: "bell", View: "NotificationsView"},
     {name: "users", title: "Admin", icon: "users", isFor: ({administrator}) => administrator, View: "UsersView"},
     {name: "teams", title: "Teams", section: "users", isFor: ({administrator}) => administrator, View: "TeamsView"},
     {name: "cluster", title: "Cluster", section: "users", isFor: ({administrator}) => administrator, View: "ClusterView"},
@@ -60,7 +61,6 @@ export class Shell {
     #queue;
     #panel;
     #main = element("main");
-    #links = new Map();
     /** Closes the offline toast, or is null while connected. */
     #offlineToast = null;
     #usage = element("a", {class: "usage", href: linkTo("account")});
@@ -80,9 +80,11 @@ export class Shell {
         const feed = new ChangeFeed(user, notifications);
         const refresh = () => this.showRoute();
         const uploader = new Uploader(this.#queue);
-        this.#context = {user, feed, notifications, uploader, refresh, cluster: new ClusterWatch()};
-        this.#main.append(healthBanner(this.#context.cluster));
         const {signal} = this.#lifetime;
+        const received = new Received(notifications, signal);
+        this.#context = {user, feed, notifications, received, uploader, refresh, cluster: new ClusterWatch()};
+        this.#context.navigation = new Navigation(this.#views.filter(view => view.icon), received);
+        this.#main.append(healthBanner(this.#context.cluster));
         this.#panel = new UploadPanel(this.#queue, uploader, signal);
         this.element = element("div", {class: "shell"}, this.#createSidebar(), this.#main, this.#panel.element);
         this.showUsage(user.drive);
@@ -98,6 +100,7 @@ export class Shell {
         if (this.#context.user.administrator) this.#context.cluster.run(this.#lifetime.signal);
         await this.showRoute();
         if (this.#lifetime.signal.aborted) return;
+        this.#context.received.start();
         unsentGroups(this.#queue.username).then(groups => this.#panel.showUnsent(groups), showError);
         interruptedUploads().then(uploads => this.#queue.addInterrupted(uploads), showError);
         showRunningJobs().catch(() => {});
@@ -131,8 +134,8 @@ export class Shell {
         if (this.#lifetime.signal.aborted) return;
         const route = this.#wanted = this.#route;
         const {entry, names} = route;
-        const isShared = entry.name === "files" && names.length > 0 && !isOwn(names[0]);
-        this.#markLink(isShared ? "shared" : entry.section ?? entry.name);
+        // The file browser marks the drive or shared folder that it has opened.
+        if (this.#current?.entry !== entry) this.#context.navigation.mark(entry.section ?? entry.name);
         for (let failures = 0; this.#wanted === route; failures += 1) {
             try {
                 const View = typeof entry.View === "string" ? (await loadDeferred())[entry.View] : entry.View;
@@ -161,12 +164,6 @@ export class Shell {
         setTitle(entry.title);
     }
 
-    #markLink(current) {
-        for (const [name, link] of this.#links) {
-            link.setAttribute("aria-current", name === current ? "page" : "false");
-        }
-    }
-
     /** The current route as an entry of `views` and the remaining segments. */
     get #route() {
         const [name, ...names] = currentRoute();
@@ -178,17 +175,9 @@ export class Shell {
     }
 
     #createSidebar() {
-        const links = this.#views.filter(view => view.icon).map(({name, title, icon: iconName}) => {
-            // Phones show only the first word.
-            const [word, ...more] = title.split(" ");
-            const rest = more.length > 0 && element("span", {class: "more"}, ` ${more.join(" ")}`);
-            const link = element("a", {href: linkTo(name)}, icon(iconName), element("span", {}, word, rest));
-            this.#links.set(name, link);
-            return link;
-        });
         return element("aside", {class: "sidebar"},
             element("a", {class: "logo", href: linkTo("files")}, icon("holdfast"), "Holdfast"),
-            element("nav", {"aria-label": "Main"}, links), this.#usage);
+            this.#context.navigation.element, this.#usage);
     }
 
     showUsage({file_bytes: files, upload_bytes: uploads, bucket_bytes: buckets, quota_bytes: quota}) {

@@ -1,0 +1,71 @@
+// The share dialog, and copying a link with one click.
+
+import {edgeURL} from "../api/edges.js";
+import {createLink, linksTo, revealLink} from "../api/sharing.js";
+import {copyField} from "../components/copy-field.js";
+import {openDialog} from "../components/dialog.js";
+import {showError, toast} from "../components/toasts.js";
+import {button, element} from "../core/dom.js";
+import {linkToFile} from "../core/route.js";
+import {sharingEvents} from "./dialog.js";
+import {LinksSection} from "./links.js";
+import {UsersSection} from "./users.js";
+
+export async function showShareDialog(file, user) {
+    const users = new UsersSection(file, user);
+    const links = new LinksSection(file);
+    const opened = openDialog({
+        title: `Share “${file.name}”`, kind: "sharing", content: [users.element, links.element],
+        buttons: [
+            button("Copy internal link", () => copyInternalLink(file), {title: "Works only for users with access"}),
+            button("Copy link", () => copyLink(file).then(() => links.load()), {kind: "primary"}),
+        ],
+    });
+    users.focus();
+    await Promise.all([users.load(), links.load()]);
+    await opened.finished;
+}
+
+/** Lookups in progress by file ID, so that a double click creates only one link. */
+const lookups = new Map();
+
+/** Copies a link with which anyone can view the file, and creates it first if necessary. */
+export async function copyLink(file) {
+    if (!lookups.has(file.id)) lookups.set(file.id, viewLink(file).finally(() => lookups.delete(file.id)));
+    try {
+        await copy(lookups.get(file.id));
+    } catch (error) {
+        showError(error, `Couldn’t create a link to “${file.name}”`);
+    }
+    sharingEvents.dispatchEvent(new Event("change"));
+}
+
+export function copyInternalLink(file) {
+    return copy(Promise.resolve({path: `/ui/${linkToFile(file)}`, note: "It works only for users with access"}));
+}
+
+/** A link with a label or a download limit is meant for particular visitors, so it isn't reused. */
+async function viewLink(file) {
+    const known = (await linksTo(file)).find(link =>
+        link.role === "viewer" && link.copyable && !link.detail && !link.label && !link.max_downloads);
+    const {path} = await (known ? revealLink(file, known) : createLink(file, {}));
+    return {path, note: `Anyone with the link${known?.password ? " and its password" : ""} can view`};
+}
+
+/** @param pending a promise of `{path, note}`; Safari allows writing to the clipboard only during the click */
+async function copy(pending) {
+    const text = pending.then(({path}) => new Blob([edgeURL(path)], {type: "text/plain"}));
+    // `pending` reports its error below.
+    text.catch(() => {});
+    let isCopied = true;
+    try {
+        await navigator.clipboard.write([new ClipboardItem({"text/plain": text})]);
+    } catch {
+        isCopied = false;
+    }
+    const {path, note} = await pending;
+    if (isCopied) return void toast(`Link copied. ${note}`);
+    const shown = copyField("Link URL", edgeURL(path));
+    openDialog({title: "Copy link", content: [shown, element("p", {class: "hint"}, `${note}.`)]});
+    shown.querySelector("input").focus();
+}

@@ -1,0 +1,90 @@
+// The user's notifications. Seeing them marks them as read.
+
+import {markRead} from "../api/sharing.js";
+import {button, element, icon} from "../core/dom.js";
+import * as format from "../core/format.js";
+import {linkTo, linkToFile} from "../core/route.js";
+
+const listFormat = new Intl.ListFormat("en");
+
+/** For each kind: its icon, and the parts of its sentence around `item`, a link. */
+const kinds = {
+    shared: {icon: "share", text: ({who, item}) => [`${who} shared `, item, " with you"]},
+    filesReceived: {icon: "upload", text: ({item, count}) => [`${format.count(count, "file")} arrived in `, item]},
+    addedToTeam: {icon: "users", text: ({who, item}) => [`${who} gave you access to the team drive `, item]},
+    teamJoined: {icon: "users", text: ({who, item}) => [`${who} gave themselves access to the team drive `, item]},
+    passwordReset: {icon: "key", text: ({who}) => [`${who} reset your password`]},
+    twoFactorReset: {icon: "key", text: ({who}) => [`${who} reset your two-factor authentication`]},
+};
+
+export class NotificationsView {
+    element;
+    #received;
+    #list = element("ul", {class: "plain-list"});
+    #message = element("div", {class: "message"});
+    /** The IDs of those that were unread during this visit. They stay highlighted. */
+    #new = new Set();
+    #shown = null;
+    #lifetime = new AbortController();
+
+    constructor({received}) {
+        const {signal} = this.#lifetime;
+        this.#received = received;
+        this.element = element("div", {class: "view notifications"},
+            element("header", {class: "top"}, element("h1", {tabindex: -1}, "Notifications")),
+            element("div", {class: "cards"}, this.#list), this.#message);
+        received.addEventListener("change", () => this.#show(), {signal});
+        document.addEventListener("visibilitychange", () => this.#show(), {signal});
+    }
+
+    open() {
+        return this.#received.refresh();
+    }
+
+    close() {
+        this.#lifetime.abort();
+    }
+
+    #show() {
+        const {notifications, isLoaded} = this.#received;
+        if (!isLoaded || document.hidden) return;
+        const unread = notifications.filter(({read}) => !read);
+        for (const {id} of unread) this.#new.add(id);
+        // If this fails they stay unread, and the next visit tries again.
+        if (unread.length > 0) markRead(unread).then(() => this.#received.refresh()).catch(() => {});
+        // Rebuilding the list would take the focus from its buttons.
+        const shown = notifications.map(({id, share_state: state}) => `${id} ${state}`).join();
+        if (shown === this.#shown) return;
+        this.#shown = shown;
+        const hadFocus = this.#list.contains(document.activeElement);
+        this.#list.replaceChildren(...notifications.map(notification => this.#createRow(notification)));
+        if (hadFocus) this.element.querySelector("h1").focus();
+        this.#message.replaceChildren(...(notifications.length > 0 ? [] : [icon("bell"),
+            element("h2", {}, "No notifications"),
+            element("p", {}, "When someone shares with you or sends you files, it appears here.")]));
+    }
+
+    #createRow({id, kind, file_id: fileID, name, actors, count, time, share_state: state}) {
+        const file = {id: fileID, name};
+        // Uploaders can't open their folder.
+        const isUploader = this.#received.shares.some(share => share.id === fileID && share.role === "uploader");
+        const item = element("a", {href: isUploader ? linkTo("shared") : linkToFile(file)}, name);
+        const who = listFormat.format(actors);
+        const details = [
+            format.date(time),
+            kind === "filesReceived" && actors.length > 0
+                && `${count > actors.length && actors.length > 2 ? "Latest from" : "From"} `
+                    + listFormat.format(actors.map(sender => `${sender} (guest)`)),
+            {pending: "Accept to get it in your sync clients", accepted: "Accepted", declined: "Declined"}[state],
+        ];
+        const answer = (text, answered, options) => button(text, () => this.#received.answer([file], answered),
+            {"aria-label": `${text} “${name}”`, ...options});
+        const isNew = this.#new.has(id);
+        return element("li", {class: isNew && "new"}, icon(kinds[kind].icon),
+            element("div", {}, isNew && element("span", {class: "visually-hidden"}, "New: "),
+                element("p", {}, kinds[kind].text({who, item, count})),
+                element("small", {}, details.filter(Boolean).join(" · "))),
+            state === "pending" && element("span", {class: "answers"},
+                answer("Decline", "declined"), answer("Accept", "accepted", {kind: "primary"})));
+    }
+}
