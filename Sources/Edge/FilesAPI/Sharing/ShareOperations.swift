@@ -18,14 +18,14 @@ enum ShareOperations {
     static func withMe(_ request: FilesRequest) async throws(Refusal) {
         let subject = try request.subject
         var entries: [JSONValue] = []
-        for share in try await self.shares(request) {
+        let shares = try await self.shares(request)
+        let places = await request.drives.find(
+            shares.map(\.notice.item), for: subject, deadline: request.deadline)
+        for (share, found) in zip(shares, places) {
             let notice = share.notice
             let file: JSONValue
             do throws(DriveError) {
-                let place = try await request.drives.find(
-                    ItemPath(from: notice.item.number), in: notice.item.drive, for: subject,
-                    deadline: request.deadline
-                ).place
+                let place = try found.get()
                 guard place.isPresent else { continue }
                 file = FileDocument.make(place, in: notice.item.drive)
             } catch {
