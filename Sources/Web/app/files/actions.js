@@ -53,8 +53,8 @@ export class FileActions {
         });
     }
 
-    async createFile(parent, extension) {
-        await (await loadDeferred()).createTextFile(parent, extension, this.#feed);
+    createFile(parent, extension) {
+        loadDeferred().then(({createTextFile}) => createTextFile(parent, extension, this.#feed), showError);
     }
 
     /** @returns whether the file now has the name */
