@@ -386,7 +386,7 @@ let all: [Target] = [
         "Tests/Edge/WebDAVTests",
         """
         Catalog ClusterClient DriveAccess Formats HTTPSyntax Node Primitives SimulatedAPI
-        SimulatedRuntime Simulation Telemetry WebDAV
+        SimulatedRuntime Simulation StoreNode Telemetry WebDAV
         """),
     tests(
         "Tests/Client/BackupTests",

@@ -26,7 +26,8 @@ private struct FixedStatus: HTTPResponder {
 @Suite struct StatusClientTests {
     @Test func `every node is queried, and each kind of failure is distinguished`() {
         let good =
-            #"{"node":7,"version":"1","ready":true,"links":[],"groups":[],"certificates":[]}"#
+            #"{"node":7,"version":"1","ready":true,"links":[],"groups":[],"certificates":[],"#
+            + #""isBackupFailing":false,"lacksMasterKey":false,"hasLostChunks":false}"#
         let answers: [FixedStatus?] = [
             FixedStatus(status: .ok, text: good), FixedStatus(status: .ok, text: "<html>"),
             FixedStatus(status: .unavailable, text: good), nil,

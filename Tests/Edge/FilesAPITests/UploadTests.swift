@@ -202,7 +202,7 @@ struct Upload: Sendable {
                 try await ada.grant("editor", on: folder, to: user.name)
                 let upload = try await Upload(
                     user, Self.twoChunks, ["parent_id": "\(folder)", "name": "by \(user.name)"])
-                try await upload.put(1)
+                try await upload.put(0)
                 uploads.append(upload)
             }
             try await ben.eventually {
@@ -212,10 +212,10 @@ struct Upload: Sendable {
             try await ben.get("uploads").has(["uploads": []])
             try await ada.waitForRevocation()
             for edge in ben.atEveryEdge {
-                try await uploads[0].put(0, edge: edge.edge, 404)
+                try await uploads[0].put(1, edge: edge.edge, 404)
                 try await edge.expect(404, "GET uploads/\(uploads[0].id)")
             }
-            try await uploads[1].put(0).has(["file": ["name": "by cleo"]])
+            try await uploads[1].put(1).has(["file": ["name": "by cleo"]])
             expectTrue(try await ada.get("content/\(folder)/by cleo").body == Self.twoChunks)
         }
     }

@@ -2,6 +2,7 @@ import ClusterClient
 import HTTPSyntax
 import Node
 import SimulatedAPI
+import StoreNode
 import Telemetry
 import Testing
 
@@ -11,6 +12,8 @@ import Testing
         dialect: DAVClient.Dialect
     ) throws {
         try DAVClient.run(dialect) { dora, carl in
+            // Its queries would be counted too.
+            await (try dora.api.testbed.node(dora.api.edge)).janitor?.stop()
             try await dora.create("own/", "open")
             try await carl.create("shared/", "open")
             let id = try await carl.share("shared", with: dora)

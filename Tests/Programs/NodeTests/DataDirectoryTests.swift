@@ -39,12 +39,14 @@ import Testing
         #expect(throws: NodeError.dataGone(directory: "/data/meta")) { try data.claim(disk.files) }
     }
 
-    @Test func `a lost chunk directory is replaced, and reported once`() throws {
+    @Test func `a lost chunk directory is replaced, and reported until it is refilled`() throws {
         let disk = try self.disk()
         let data = try self.withParts()
         #expect(try !data.claim(disk.files))
         try disk.files.removeTree("/data/chunks")
         #expect(try data.claim(disk.files))
+        #expect(try data.claim(disk.files))
+        try disk.files.remove("/data/chunks/refilling")
         #expect(try !data.claim(disk.files))
     }
 
