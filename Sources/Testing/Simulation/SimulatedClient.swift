@@ -258,7 +258,7 @@ extension AccessError {
         case .cancelled: self = .outcomeUnknown("\(error)")
         case .file, .notUploadable, .noSuchFile, .invalidUploadKey, .changedWhileSent,
             .uploadChecksumMismatch, .corrupted, .invalidDownloadPath, .blockedByEntry,
-            .noSuchObject,
+            .noSuchObject, .ambiguousPath, .notAFolder,
             .noSuchVersion, .noVersionToRestore, .notDeleted, .versioningDisabled, .noSuchDrive,
             .notInTrash,
             .sessionExpired,
