@@ -125,6 +125,8 @@ extension RewindPlan {
             let tree = try world.snapshot(withIDs: true)
             states.append((world.moment(), tree))
         }
+        // For a minute after an editor's save, deleting its backup bypasses the trash.
+        world.group.pass(.seconds(60))
         for round in 0..<UInt64(4) {
             let (time, expected) = unwrap(states.randomElement(using: &random))
             let before = try world.snapshot(withIDs: true)
@@ -213,7 +215,9 @@ extension RewindPlan {
         try world.save("b", 12)
         let time = world.moment()
         try world.save("b", 13)
-        try world.save("a", 30, 30, 30, 30, 30)
+        try world.save("a", 30)
+        _ = world.moment()
+        try world.save("a", 30, 30, 30, 30)
         let plan = try world.rewind(to: time)
         #expect(plan.lines == ["versionMissing b", "olderVersion a"])
         #expect(plan.mayEvictHistory)

@@ -47,7 +47,8 @@ extension APIClient {
                 ]
             ])
             expectEqual(pages.last?.rows("changes", "action", "path"), ["remove ben/docs/ransom"])
-            try await ben.get("files/\(docs)/rewind/activity").has(["activity": [["changes": 4]]])
+            // The upload of `b` is in the same minute.
+            try await ben.get("files/\(docs)/rewind/activity").has(["activity": [["changes": 5]]])
 
             let job = try await ben.end(of: try await ben.startRewind(docs, to: time))
             job.has(["kind": "rewind", "status": "finished", "items": 4, "total_items": 4])
@@ -84,7 +85,7 @@ extension APIClient {
             try await ada.create("ada/docs/b")
             for time in [early, "2200-01-01T00:00:00Z", "1900-01-01T00:00:00Z"] {
                 try await ben.expect(409, "GET files/\(docs)/rewind?to=\(time)").has([
-                    "code": "outside-history"
+                    "type": "https://holdfast.invalid/problems/outside-history"
                 ])
             }
             try await ben.get("files/\(docs)/rewind?to=\(late)").has([

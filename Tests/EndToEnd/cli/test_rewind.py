@@ -10,10 +10,10 @@ def test_a_rewind_reverses_ransomware_on_all_devices_and_can_be_undone(laptop, d
     laptop.save({"docs/plan": "good", "docs/a": "first", "docs/b": "second", "old/note": "kept"})
     sync(laptop, desktop)
     good = laptop.files
-    time = laptop.api.send("POST", "folders", {"path": f"{laptop.name}/marker"})["updated_at"]
+    time = laptop.api.send("POST", "folders", {"path": f"{laptop.name}/marker"}, status=201)["updated_at"]
 
     laptop.save({"docs/plan": "encrypted", "ransom/note": "pay"})
-    for source, target in [("docs/a", "swap"), ("docs/b", "docs/a"), ("swap", "docs/b")]:
+    for source, target in [("docs/a", "docs/a.locked"), ("docs/b", "b.locked")]:
         (laptop / source).rename(laptop / target)
     (laptop / "old/note").unlink()
     sync(laptop, desktop)
