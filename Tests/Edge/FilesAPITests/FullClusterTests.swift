@@ -36,6 +36,7 @@ import Testing
             let session = try await ada.call("POST", "/v1/sessions", account)
             let cleo = APIClient(ada.testbed, "cleo", token: try #require(session["token"]?.text))
             #expect(try await cleo.send("GET", file).status == .ok)
+            try await cleo.accept(id)
             let password = "Basic " + Base64.encode(Array("cleo:long enough".utf8))
             let listing = try await cleo.send(
                 "PROPFIND", "/remote.php/dav/files/cleo/",

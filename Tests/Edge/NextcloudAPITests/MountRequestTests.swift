@@ -87,6 +87,7 @@ import Testing
                 expectEqual(listings.updateValue(listing, forKey: etag) ?? listing, listing)
                 return listing.contains { $0.path == "lent (carl)/" }
             }
+            expectTrue(try await !isMounted())
             for role in ["viewer", "editor", "viewer"] {
                 let id = try await carl.share("lent", with: dora, as: role)
                 try await dora.api.eventually { try await isMounted() }

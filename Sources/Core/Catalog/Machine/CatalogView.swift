@@ -154,6 +154,15 @@ package struct CatalogView: Sendable {
         try self.row(CatalogFamilies.rows, CatalogKeys.chunk(name, in: slot))
     }
 
+    /// Returns the result of decoding a file's content, or `nil` if it hasn't been decoded yet.
+    package func thumbnails(
+        of manifest: ManifestID, in drive: BucketName
+    ) throws(StoreError) -> ThumbnailRow? {
+        let key = CatalogKeys.thumbnail(of: manifest, in: drive)
+        let row = try self.row(CatalogFamilies.rows, key, as: ThumbnailRow.self)
+        return row?.isOutdated == false ? row : nil
+    }
+
     package func accessKey(_ id: AccessKeyID) throws(StoreError) -> AccessKey? {
         try self.row(CatalogFamilies.rows, CatalogKeys.accessKey(id))
     }

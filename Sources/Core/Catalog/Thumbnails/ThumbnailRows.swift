@@ -61,17 +61,6 @@ extension CatalogKeys {
     }
 }
 
-extension CatalogView {
-    /// Returns the result of decoding a file's content, or `nil` if it hasn't been decoded yet.
-    package func thumbnails(
-        of manifest: ManifestID, in drive: BucketName
-    ) throws(StoreError) -> ThumbnailRow? {
-        let key = CatalogKeys.thumbnail(of: manifest, in: drive)
-        let row = try self.row(CatalogFamilies.rows, key, as: ThumbnailRow.self)
-        return row?.isOutdated == false ? row : nil
-    }
-}
-
 extension Manifests {
     /// Deletes a manifest's thumbnails, if it has any.
     func deleteThumbnail(of id: ManifestID, in bucket: BucketName) throws(StoreError) {
