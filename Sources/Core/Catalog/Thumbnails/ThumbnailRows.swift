@@ -1,4 +1,4 @@
-package import OrderedStorage
+internal import OrderedStorage
 package import Primitives
 internal import Wire
 
@@ -44,7 +44,7 @@ package struct ThumbnailRow: Equatable, Sendable {
     /// When the photo or video was taken, if it says so.
     package let taken: Timestamp?
     /// Whether the row is of version 1, whose single thumbnail is ignored and generated again.
-    fileprivate var isOutdated = false
+    var isOutdated = false
 
     init(head: ObjectHead?, taken: Timestamp?) {
         self.head = head
