@@ -180,7 +180,7 @@ import Testing
                 #expect(chunk.status == .ok, "\(chunk.text)")
                 #expect(try await ben.send("GET", "/v1/content/ben/a.txt").text == text)
             }
-            try await ada.wait(.seconds(5))
+            try await ada.accept(id)
             let (folder, mount) = (
                 "/remote.php/dav/uploads/ada/u", "/remote.php/dav/files/ada/a%20(ben).txt"
             )
