@@ -369,6 +369,7 @@ enum DriveSamples {
     /// Returns query results produced by a real drive.
     static func answers() throws -> [CatalogAnswer] {
         let world = try DriveWorld()
+        try world.group.own([AccountPolicy.slot])
         try world.group.apply(operation: UsersTests.signIn(1))
         try world.change(world.put(path("Ä/b"), createsParents: true))
         try world.change(world.put(path("Ä/b"), size: 7))

@@ -32,6 +32,7 @@ import Testing
 
     @Test func `only one of two concurrent claims succeeds`() throws {
         let world = try DriveWorld()
+        try world.group.own([Self.address.slot])
         let (bob, first) = (user("bob"), ClaimEmail(Self.address, for: ada, replacing: nil))
         #expect(try world.send(first) == .emailClaimed)
         #expect(try world.send(ClaimEmail(Self.address, for: bob, replacing: nil)) == .nameTaken)

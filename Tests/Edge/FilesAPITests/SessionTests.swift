@@ -18,7 +18,7 @@ import Testing
         try APIClient.run(withSlotsFor: ["missing"]) { ada, _ in
             var details: Set<String> = []
             let password = APIClient.password
-            for (name, password) in [("ada", "wrong"), ("missing", password), ("ADA", password)] {
+            for (name, password) in [("ada", "wrong"), ("missing", password), ("A_A", password)] {
                 let problem = try await ada.anonymous.expect(
                     401, "POST sessions", ["username": "\(name)", "password": "\(password)"])
                 details.insert(problem.string("type") + problem.string("detail"))

@@ -15,7 +15,7 @@ package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible
     /// of Nextcloud's endpoints.
     package init?(_ text: String) {
         guard CatalogLimits.userNameBytes.contains(text.utf8.count), let drive = BucketName(text),
-            !text.containsByte(".") || !(drive.isAddress || text.hasSuffix(".php"))
+            !text.containsByte(".") || !(drive.isAddress || text.hasByteSuffix(".php"))
         else { return nil }
         self.text = text
         self.drive = drive

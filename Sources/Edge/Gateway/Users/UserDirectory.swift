@@ -37,8 +37,8 @@ package final class UserDirectory: Sendable {
 
     /// The account that a username or email address stands for.
     struct Account {
-        /// For an unknown address, a name that nobody has. Sign-ins with it then take the same
-        /// steps, and meet the same limits, as those of an existing user.
+        /// The username. An unknown address gets one that nobody has, so that sign-ins with it take
+        /// the same steps, and meet the same limits, as those of an existing user.
         let name: UserName
         let user: User?
     }
