@@ -25,8 +25,8 @@ import Testing
                 ids.append(try await ben.create("ben/\(name)", Self.image))
             }
             try await ben.wait(.seconds(5))
-            let later = try await ben.create("ben/later")
-            let now = try await ben.expect(200, "GET files/\(later)/content").headers
+            _ = try await ben.create("ben/later")
+            let now = try await ben.expect(200, "GET content/ben/later").headers
                 .text("last-modified")
             var earlier = 0
             for id in ids {
