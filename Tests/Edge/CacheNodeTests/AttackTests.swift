@@ -90,7 +90,7 @@ import Wire
                 headers: ["Content-Type": "application/x-www-form-urlencoded"])
             let cookie = String(signIn.requiredHeader("set-cookie").prefix { $0 != ";" })
             try await branch.download(locked, secret, headers: ["Cookie": cookie])
-            #expect(try await branch.visitor.get(locked).text.hasPrefix("<!doctype html>"))
+            try await branch.visitor.expect(401, "GET \(locked)")
         }
     }
 

@@ -84,7 +84,7 @@ import Testing
             )
             .requiredHeader("set-cookie").prefix { $0 != ";" }
             expectTrue(!(try await Self.isReused(path, ben, headers: ["Cookie": String(cookie)])))
-            expectTrue(try await ben.anonymous.at(1).get(path).text != "secret")
+            try await ben.anonymous.at(1).expect(401, "GET \(path)")
         }
     }
 

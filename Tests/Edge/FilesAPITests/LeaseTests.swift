@@ -134,7 +134,7 @@ extension APIClient {
             #expect(page.text.hasPrefix("<!doctype html>"))
             try await ben.expect(
                 200, "PATCH files/\(id)/links/\(link.string("id"))", ["password": "open sesame"])
-            #expect(try await visitor.get(path).text.hasPrefix("<!doctype html>"))
+            try await visitor.expect(401, "GET \(path)")
             try await ben.wait(.seconds(11))
             let reads = try await ben.get("audit?drive=ben").list("entries")
                 .filter { $0["action"] == "read" }

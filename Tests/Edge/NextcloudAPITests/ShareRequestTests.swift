@@ -103,8 +103,7 @@ import Testing
                 "path=%2Fgiven%2Fa.txt&shareType=3&password=open+sesame&expireDate=2099-12-31"
             ).has(["expiration": "2099-12-31 00:00:00"])
             expectTrue(link.string("url").hasPrefix("\(dora.origin)/s/hl_"))
-            let page = try await dora.anonymous.expect(200, "GET \(link.string("url"))")
-            expectTrue(page.text.contains("type=\"password\""))
+            try await dora.anonymous.expect(401, "GET \(link.string("url"))")
 
             let (id, target) = (link.value("id"), "\(Self.shares)/\(link.string("id"))")
             try await dora.ocs("PUT \(target)", "password=&expireDate=2098-01-02&label=for+all")
@@ -145,7 +144,8 @@ import Testing
                 links.append(link.has(["password": .null, "expiration": .null]))
             }
             for (link, allowsUploads) in zip(links, [false, true]) {
-                let page = try await dora.anonymous.expect(200, "GET \(link.string("url"))")
+                let page = try await dora.anonymous.expect(
+                    200, "GET \(link.string("url"))", headers: ["Accept": "text/html"])
                 expectEqual(page.text.contains("type=\"file\""), allowsUploads)
             }
         }
@@ -214,8 +214,7 @@ import Testing
                 "expiration": .null
             ])
             expectTrue(changed.string("password") != "")
-            let page = try await dora.anonymous.expect(200, "GET \(url)")
-            expectTrue(page.text.contains("type=\"password\""))
+            try await dora.anonymous.expect(401, "GET \(url)")
             try await Self.xmlShares(android, "DELETE", "/\(id)")
             try await iPhone.ocs("GET \(Self.shares)\(query)").has([])
         }

@@ -132,7 +132,7 @@ def test_a_link_is_created_listed_copied_changed_and_revoked(ada, plan):
 
 def test_a_link_may_have_a_password(ada, notes):
     url = ada.run("link", "create", notes, "--password-file", ada.write("secret", "open sesame\n")).strip()
-    assert b'type="password"' in fetch(url).body
+    assert fetch(url).status == 401
     assert "password" in ada.run("link", notes, "--list")
 
 
