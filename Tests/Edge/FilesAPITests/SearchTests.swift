@@ -68,8 +68,8 @@ import Testing
 
     @Test func `a file's activity begins when the user got access`() throws {
         try Self.run { ada, ben, share in
-            let id = try await ada.id("\(share)/Plan Müller.pdf")
-            try await ada.put("\(share)/Plan Müller.pdf", "new")
+            let id = try await ada.id("\(share)/Plan%20M%C3%BCller.pdf")
+            try await ada.put(id, "new")
             expectEqual(
                 try await ada.get("files/\(id)/activity").rows("entries", "action", "username"),
                 ["changed ada", "created ada"])

@@ -103,7 +103,7 @@ import Testing
             try await phone.patch(file, "<oc:favorite>1</oc:favorite>")
             expectEqual(try await Self.favorites(phone, .android).map(\.path), [file])
             try await dora.api.get("favorites").has(["files": [["name": "a.png"]]])
-            expectEqual(try await Self.favorites(carl, .android).map(\.path), [])
+            try await carl.api.get("favorites").has(["files": []])
         }
     }
 
