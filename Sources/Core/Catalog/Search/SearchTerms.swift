@@ -5,13 +5,13 @@ internal import Wire
 package struct SearchTerms: Equatable, Sendable {
     /// The sort order, which also selects the date that `from` and `until` apply to.
     package enum Order: UInt8, CaseIterable, Sendable {
-        /// By how well the name matches, and then like `modified`.
+        /// The best matching names first, and then like `modified`.
         case relevance = 0
-        /// By `Item.modified`, newest first.
+        /// The latest `Item.modified` first.
         case modified = 1
-        /// By the item's last change in the drive, newest first.
+        /// The latest change in the drive first.
         case updated = 2
-        /// By the date taken, or `Item.modified` if it is unknown, newest first.
+        /// The latest date taken first. `Item.modified` stands in for an unknown one.
         case taken = 3
     }
 
