@@ -120,7 +120,10 @@ package struct DriveSearch: Sendable {
         var page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))
         for _ in 0..<Self.maxIndexingSteps {
             guard page.status == .indexing, self.drives.environment.now < end else { break }
-            page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))
+            // After a timeout the drive still counts as indexing, so that the client retries.
+            do {
+                page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))
+            } catch { break }
         }
         return page
     }
