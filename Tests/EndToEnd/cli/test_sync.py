@@ -75,9 +75,9 @@ def test_a_paused_folder_is_left_alone_until_it_is_resumed(laptop):
 
 
 def test_mistaken_arguments_change_nothing(laptop):
-    laptop.stderr(NOT_FOUND, "sync", "folder", "no-such-drive")
-    laptop.stderr(FAILED, "sync", "folder", "no-such-drive", "--once")
-    assert "neither a command nor a synced folder" in laptop.stderr(USAGE, "sync", "staus")
+    laptop.stderr(NOT_FOUND, "sync", "folder", "/no-such-drive")
+    laptop.stderr(FAILED, "sync", "folder", "/no-such-drive", "--once")
+    assert "did you mean 'status'" in laptop.stderr(USAGE, "sync", "staus")
     assert "session" in laptop.stderr(USAGE, "sync", ".", laptop.remote)
     assert "not a folder" in laptop.stderr(USAGE, "sync", laptop.write("file", ""), laptop.remote)
     assert (os.listdir(laptop.folder), laptop.status) == ([], {})
