@@ -7,7 +7,7 @@ internal import Primitives
 struct NameMatcher {
     /// Words with a total of at most 64 bytes. Each bit stands for one of those bytes.
     private struct Automaton {
-        /// For each byte value, the positions where it occurs.
+        /// The positions at which each byte value occurs.
         var masks = [UInt64](repeating: 0, count: 256)
         var firstBytes: UInt64 = 0
         var lastBytes: UInt64 = 0
