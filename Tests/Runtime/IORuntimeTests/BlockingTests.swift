@@ -19,7 +19,8 @@ import Testing
         }
     }
 
-    @Test(arguments: BlockingLane.allCases)
+    /// The lane for searches has a single thread.
+    @Test(arguments: BlockingLane.allCases.filter { $0 != .search })
     func `two jobs of one lane can run concurrently`(
         lane: BlockingLane
     ) async throws {
