@@ -26,9 +26,15 @@ package enum FoldedName {
         guard text.utf8.contains(where: { $0 >= 0x80 }) else { return Self.of(text) }
         let options = UTF8PROC_DECOMPOSE.rawValue | UTF8PROC_COMPAT.rawValue
         return Self.decompose(Array(text.utf8), options | UTF8PROC_CASEFOLD.rawValue)
-            .filter { !(0x300...0x36f).contains($0) }.compactMap { Unicode.Scalar(UInt32($0)) }
+            .filter { scalar in !Self.diacritics.contains { $0.contains(scalar) } }
+            .compactMap { Unicode.Scalar(UInt32($0)) }
             .flatMap { (Self.plainSpellings[$0] ?? String($0)).utf8 }
     }
+
+    /// Accents, and the optional vowel marks of Hebrew and Arabic.
+    private static let diacritics: [ClosedRange<Int32>] = [
+        0x300...0x36f, 0x591...0x5bd, 0x5c1...0x5c2, 0x64b...0x65f,
+    ]
 
     /// Characters that Unicode doesn't decompose, as they are typed on other keyboards.
     private static let plainSpellings: [Unicode.Scalar: String] = [

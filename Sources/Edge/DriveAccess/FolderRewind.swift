@@ -121,16 +121,21 @@ package struct FolderRewind: Sendable {
         var job = record.job
         var refusals: [DriveRefusal: Int] = [:]
         do throws(DriveError) {
-            var rounds = plan?.rounds ?? []
-            if plan == nil {
-                rounds = try await self.preview(to: time) { [job] () async throws(DriveError) in
-                    try await record.report(job)
-                }.plan.rounds
-            }
+            let plan =
+                if let plan { plan } else {
+                    try await self.preview(to: time) { [job] () async throws(DriveError) in
+                        try await record.report(job)
+                    }.plan
+                }
+            let rounds = plan.rounds
             job.items = job.totalItems - min(job.totalItems, UInt64(rounds.joined().count))
-            var haveMovesFailed = false
+            var (haveMovesFailed, nextExtension) = (false, self.drives.environment.now)
             for batch in rounds.flatMap(Self.batches) {
                 let subject = try await self.user.current(deadline: self.deadline)
+                if plan.mayEvictHistory, nextExtension <= self.drives.environment.now {
+                    nextExtension = self.drives.environment.now + ExtendAllowance.duration / 2
+                    try await self.extendAllowance(by: subject)
+                }
                 let results = await DriveAccess.concurrently(Array(batch)) {
                     [haveMovesFailed] (step) async throws(DriveError) in
                     // The folder may still contain something that belongs elsewhere.
@@ -151,13 +156,19 @@ package struct FolderRewind: Sendable {
                 try await record.report(job)
             }
             job.state =
-                Self.summary(of: refusals).map { .failed(reason: $0) }
+                Self.summary(of: refusals, plan).map { .failed(reason: $0) }
                 ?? .finished(result: self.folder.number)
         } catch {
             let reason = "The rewind stopped. \(DriveJobs.reason(error))"
             job.state = .failed(reason: reason.prefix(bytes: CatalogLimits.jobReasonBytes))
         }
         return job
+    }
+
+    private func extendAllowance(by subject: Subject) async throws(DriveError) {
+        let path = ItemPath(from: self.folder.number)
+        _ = try await self.drives.change(
+            ExtendAllowance(for: path, in: self.folder.drive, by: subject), deadline: self.deadline)
     }
 
     private static func batches(of round: [RewindPlan.Step]) -> [ArraySlice<RewindPlan.Step>] {
@@ -179,9 +190,13 @@ package struct FolderRewind: Sendable {
         }
     }
 
-    /// Returns how many steps were refused and why, or `nil` if none was.
-    private static func summary(of refusals: [DriveRefusal: Int]) -> String? {
-        guard !refusals.isEmpty else { return nil }
+    /// Returns how many items are not as they were at the time and why, or `nil` if all are.
+    private static func summary(of refusals: [DriveRefusal: Int], _ plan: RewindPlan) -> String? {
+        guard !refusals.isEmpty else {
+            let count = plan.changes.count { $0.kind < .restore }
+            let items = count == 1 ? "1 item" : "\(count) items"
+            return count == 0 ? nil : "Rewound, except for \(items) that can't be restored"
+        }
         var counts: [String: Int] = [:]
         for (refusal, count) in refusals {
             let reason =

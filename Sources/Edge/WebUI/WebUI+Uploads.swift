@@ -92,7 +92,8 @@ extension WebUI {
                 .invalidRequest,
                 "Upload-Key must have at least \(Self.minKeyBytes) random characters")
         }
-        let fingerprint = SHA256.hash(Array("file request".utf8) + opened.link.token.sha256 + key)
+        let hash = SHA256.hash(Array("file request".utf8) + opened.link.token.sha256 + key)
+        let fingerprint = Array((opened.link.uploadPrefix + hash).prefix(hash.count))
         let document =
             if request["chunk"] == nil {
                 try await self.openUpload(fingerprint, opened, exchange)

@@ -26,12 +26,14 @@ final class CatalogGroup {
     }
 
     /// Makes the group the owner of slots, in epoch 1.
-    func own(_ slots: [Slot]) throws {
+    func own(_ slots: [Slot], versionFloor: UInt64 = 0) throws {
         try self.apply(
             slots.map {
                 CatalogCommand(
                     operation: .adoptSlots(
-                        AdoptSlots(slots: SlotRange(first: $0, last: $0), epoch: Epoch(1))))
+                        AdoptSlots(
+                            slots: SlotRange(first: $0, last: $0), epoch: Epoch(1),
+                            versionFloor: versionFloor)))
             })
     }
 

@@ -222,6 +222,7 @@ enum DriveSamples {
             AnyCommand(UnlockItem(self.lockToken, on: path("f"), in: drive, by: ada)),
             AnyCommand(FenceWriter(7, at: ItemPath(), in: drive, by: ada)),
             AnyCommand(CreateFolder(path("late"), in: drive, by: fenced)),
+            AnyCommand(ExtendAllowance(for: ItemPath(), in: drive, by: ada)),
         ]
     }
 

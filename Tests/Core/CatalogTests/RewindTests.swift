@@ -59,6 +59,9 @@ extension DriveWorld {
         _ folder: String = "", to time: Timestamp, by user: UserName = ada, seed: UInt64 = 1
     ) throws -> RewindPlan {
         let plan = RewindPlan(try self.history(of: folder, at: time, for: user))
+        if plan.mayEvictHistory {
+            try self.change(ExtendAllowance(for: ItemPath(), in: self.drive, by: user))
+        }
         var random = SeededGenerator(seed: seed)
         for step in plan.rounds.flatMap({ $0.shuffled(using: &random) }) {
             switch step {
@@ -222,6 +225,16 @@ extension RewindPlan {
         #expect(plan.lines == ["versionMissing b", "olderVersion a"])
         #expect(plan.mayEvictHistory)
         #expect(try world.snapshot() == ["a": 10, "b": 13])
+    }
+
+    @Test func `a rewind evicts no version that it needs`() throws {
+        let world = try DriveWorld(quotaBytes: 100)
+        let names = ["a", "b", "c", "d"]
+        for name in names { try world.save(name, 20) }
+        let time = world.moment()
+        for name in names { try world.save(name, 25) }
+        try world.rewind(to: time)
+        #expect(try world.snapshot() == ["a": 20, "b": 20, "c": 20, "d": 20])
     }
 
     @Test func `history from before a folder came into view stays hidden`() throws {

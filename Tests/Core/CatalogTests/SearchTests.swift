@@ -49,6 +49,7 @@ private final class Searcher {
         ("2026 rechnung", "Rechnung März 2026.pdf", true), ("strasse", "Straße", true),
         ("lodz", "Łódź", true), ("file", "ﬁle", true), ("αθηνα", "ΑΘΉΝΑ", true),
         ("写真", "家族の写真.jpg", true), ("aab", "aaab", true), ("a b", "ba", true),
+        ("محمد", "مُحَمَّد", true), ("*.pdf", "a.pdf", true), ("\"a b\"", "a b", true),
         ("rechnung april", "Rechnung März", false), ("ab cd", "acd", false),
         ("が", "か", false), (long + " x", "x" + long, true), (long + "c", long, false),
     ])

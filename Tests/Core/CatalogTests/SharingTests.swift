@@ -158,6 +158,21 @@ import Testing
         #expect(try world.group.view.shareNotices(limit: 9).map(\.role) == [nil])
     }
 
+    @Test func `the notice of an expiry supersedes that of the grant`() throws {
+        let group = CatalogGroup()
+        try group.own([ada.slot], versionFloor: 1_000)
+        try group.open(client)
+        let world = try DriveWorld(group)
+        try world.change(world.put(path("a")))
+        var grant = self.grant(.viewer, on: path("a"), world)
+        grant.expires = .value(group.time + .seconds(60))
+        try world.change(grant)
+        let granted = unwrap(try group.view.shareNotices(limit: 9).first)
+        group.pass(.seconds(61))
+        try world.expireRows()
+        #expect(unwrap(try group.view.shareNotices(limit: 9).first).change > granted.change)
+    }
+
     @Test func `managers can't extend their own access`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a/b"), createsParents: true))

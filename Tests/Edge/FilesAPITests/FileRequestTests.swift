@@ -82,6 +82,22 @@ import Testing
         }
     }
 
+    @Test func `deleting a file request frees the space of its unfinished uploads`() throws {
+        try LinkTests.run { ben, plans, visitor, _ in
+            let link = try await ben.link(plans, ["role": "uploader"])
+            let (path, before) = (link.string("path"), try await ben.get("drives").text)
+            let file: JSONValue = ["name": "a.txt", "size": .integer((4 << 20) + 5)]
+            let opened = try await visitor.expect(
+                200, "PUT \(path)?upload", file, headers: Self.key)
+            try await visitor.expect(
+                200, "PUT \(path)?upload=\(opened.string("id"))&chunk=2", body: [1, 2, 3, 4, 5],
+                headers: Self.key)
+            expectTrue(try await ben.get("drives").text != before)
+            try await ben.expect(204, "DELETE files/\(plans)/links/\(link.string("id"))")
+            expectEqual(try await ben.get("drives").text, before)
+        }
+    }
+
     @Test func `a sender can't write to the owner's upload, nor through a link for viewing`() throws
     {
         try LinkTests.run { ben, plans, visitor, _ in

@@ -76,6 +76,18 @@ extension APIClient {
         }
     }
 
+    @Test func `a rewind that can't restore everything says so`() throws {
+        try APIClient.run { _, ben in
+            let file = try await ben.create("ben/a")
+            let time = try await ben.moment()
+            try await ben.expect(200, "DELETE files/\(file)")
+            try await ben.expect(204, "DELETE trash/\(file)")
+            try await ben.end(of: try await ben.startRewind("ben:1", to: time)).has([
+                "status": "failed", "detail": "Rewound, except for 1 item that can't be restored",
+            ])
+        }
+    }
+
     @Test func `an editor can't go back to before the share, or into the future`() throws {
         try APIClient.run { ada, ben in
             try await ada.create("ada/docs/a")

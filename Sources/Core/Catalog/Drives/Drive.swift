@@ -26,6 +26,8 @@ package struct Drive: Equatable, Sendable {
     var backups: [AtomicSave.Backup] = []
     /// The number of locks in `LockRows`. While it is 0, nothing looks for locks.
     var lockCount = 0
+    /// When the latest `ExtendAllowance` expires, or `nil` if there was none.
+    var allowanceExtendedUntil: Timestamp?
 
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
 
@@ -41,11 +43,13 @@ package struct Drive: Equatable, Sendable {
 
 extension Drive: WireMessage {
     /// Version 2 added `reservedBytes`; version 3 added `evictionCursor` and `backups`. Version 4
-    /// appends `lockCount`, and is written only if there are locks.
-    private static let formatVersion: UInt8 = 4
+    /// appends `lockCount`, and version 5 `allowanceExtendedUntil`. A row has the lowest version,
+    /// from 3 on, that can hold it.
+    private static let formatVersion: UInt8 = 5
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.lockCount == 0 ? 3 : Self.formatVersion)
+        let version: UInt8 = self.allowanceExtendedUntil != nil ? 5 : self.lockCount > 0 ? 4 : 3
+        writer.write(version)
         writer.write(self.nextItem.rawValue)
         writer.writeOptional(self.quotaBytes) { $0.write($1) }
         writer.write(self.trashBytes)
@@ -54,7 +58,8 @@ extension Drive: WireMessage {
         writer.write(self.reservedBytes)
         writer.writeBytes(self.evictionCursor)
         writer.writeMessages(self.backups)
-        if self.lockCount > 0 { writer.write(UInt16(clamping: self.lockCount)) }
+        if version >= 4 { writer.write(UInt16(clamping: self.lockCount)) }
+        if let allowanceExtendedUntil { writer.write(allowanceExtendedUntil) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -72,5 +77,6 @@ extension Drive: WireMessage {
             try reader.readBytes(field: "eviction cursor", limit: CatalogLimits.rowKeyBytes))
         self.backups = try reader.readMessages(field: "backups", limit: AtomicSave.maxBackups)
         if version >= 4 { self.lockCount = Int(try reader.read(UInt16.self)) }
+        if version >= 5 { self.allowanceExtendedUntil = try reader.readTimestamp() }
     }
 }

@@ -19,6 +19,13 @@ struct HistoryAllowance {
 
     let tree: DriveTree
 
+    /// The allowance, or `nil` if it is unlimited. `ExtendAllowance` doubles it for a while.
+    private var limitBytes: UInt64? {
+        let until = self.tree.drive.allowanceExtendedUntil
+        let isExtended = until.map { self.tree.entry.now < $0 } ?? false
+        return self.tree.drive.quotaBytes.map { isExtended ? $0.adding(Int64(clamping: $0)) : $0 }
+    }
+
     /// Returns what a version of `sizeBytes` is charged. Even one that shares all its chunks costs
     /// 1 KiB for each block, which stands for its rows.
     static func charge(for sizeBytes: UInt64, sharedBytes: UInt64) -> UInt64 {
@@ -31,11 +38,12 @@ struct HistoryAllowance {
     /// to twice the allowance.
     func admits(_ bytes: UInt64) throws(StoreError) -> Bool {
         let used = self.tree.drive.historyBytes
-        guard let quota = self.tree.drive.quotaBytes, let plan = try self.plan(adding: bytes)
-        else { return true }
+        guard let limit = self.limitBytes, let plan = try self.plan(adding: bytes) else {
+            return true
+        }
         // After the quota is lowered, a single file may exceed it. It can still be replaced.
         if plan.missingBytes == 0 || plan.freedBytes >= used { return true }
-        return plan.rowsLeft <= 0 && used / 2 <= quota
+        return plan.rowsLeft <= 0 && used / 2 <= limit
     }
 
     /// Evicts unprotected history until another `bytes` fit into the allowance.
@@ -119,8 +127,8 @@ struct HistoryAllowance {
     /// Chooses what to evict. Returns `nil` if `bytes` already fit.
     private func plan(adding bytes: UInt64) throws(StoreError) -> Plan? {
         let needed = self.tree.drive.historyBytes.adding(Int64(clamping: bytes))
-        guard let quota = self.tree.drive.quotaBytes, needed > quota else { return nil }
-        var plan = Plan(missingBytes: needed - quota, rowsLeft: self.tree.evictionRowsLeft)
+        guard let limit = self.limitBytes, needed > limit else { return nil }
+        var plan = Plan(missingBytes: needed - limit, rowsLeft: self.tree.evictionRowsLeft)
         try self.addShortLivedVersions(to: &plan)
         try self.addUnprotectedRows(to: &plan)
         return plan

@@ -106,6 +106,7 @@ package enum CommandTable {
         RecordAudit.self,
         StoreThumbnail.self,
         FenceWriter.self,
+        ExtendAllowance.self,
 
         // Locks.
         LockItem.self,

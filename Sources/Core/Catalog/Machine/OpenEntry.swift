@@ -152,6 +152,16 @@ package final class OpenEntry {
         return result
     }
 
+    /// Makes new versions follow those of a slot, for a command that spans several slots.
+    ///
+    /// - Returns: Whether the group owns the slot.
+    func enter(_ slot: Slot) throws(StoreError) -> Bool {
+        guard case .owned(_, let base) = try self.ownership(of: slot) else { return false }
+        if base != self.versionBase { try self.finishTrees() }
+        self.versionBase = base
+        return true
+    }
+
     private func begin(_ command: (any Command)?) {
         self.command = command
         self.budgetRows = command == nil ? .max : CatalogLimits.rowsPerCommand

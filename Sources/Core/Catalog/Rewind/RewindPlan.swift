@@ -148,21 +148,20 @@ package struct RewindPlan: Sendable {
     }
 
     private mutating func revert(_ items: [ItemNumber]) {
-        var steps: [(replaced: Timestamp, step: Step)] = []
+        var steps: [Step] = []
         for item in items {
             guard let node = self.history.nodes[item] else { continue }
             switch node.content {
             case .unchanged: break
             case .missing: self.changes.append(Change(kind: .versionMissing, item: item))
             case .version(let version, let replaced, let current):
-                steps.append((replaced, .revert(item, to: version, if: .version(current))))
+                steps.append(.revert(item, to: version, if: .version(current)))
                 let kind: Change.Kind = replaced > self.history.time ? .revert : .olderVersion
                 self.changes.append(Change(kind: kind, item: item))
                 self.addedBytes = self.addedBytes.adding(Int64(clamping: node.bytes))
             }
         }
-        // A full allowance evicts the oldest versions first, so use those before they can go.
-        self.rounds.append(steps.sorted { $0.replaced < $1.replaced }.map(\.step))
+        self.rounds.append(steps)
     }
 
     /// Lists the items that can't be put back.

@@ -18,7 +18,8 @@ struct NameMatcher {
     private var automata: [Automaton] = []
 
     init(_ text: String) {
-        let words = text.split(whereSeparator: \.isWhitespace).map {
+        // Users type operators of other search engines, as in `*.pdf`. They add nothing here.
+        let words = text.split { $0.isWhitespace || "*\"".contains($0) }.map {
             FoldedName.withoutAccents(String($0))
         }
         self.phrase = Array(words.joined(separator: [UInt8(ascii: " ")]))

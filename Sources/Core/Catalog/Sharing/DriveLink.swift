@@ -32,6 +32,9 @@ package struct DriveLink: Equatable, Sendable {
         subject.scope = AccessScope(self.terms.role, on: self.item)
         return subject
     }
+
+    /// What the fingerprints of resumable uploads through this link begin with.
+    package var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(8)) }
 }
 
 /// The permissions of a shared link. The defaults also apply to links from older releases.
@@ -59,6 +62,23 @@ enum DriveLinkRows: SlotRowKind {
 
     static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try DriveLink(decoding: value).expires
+    }
+
+    static func expire(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
+        try self.delete(try CatalogView.decode(value, of: CatalogFamilies.rows, key), in: entry)
+    }
+
+    /// Deletes a link, and aborts the uploads that can't be finished without it.
+    static func delete(_ link: DriveLink, in entry: OpenEntry) throws(StoreError) {
+        let drive = link.item.drive
+        try entry.slotRows.set(
+            Self.self, CatalogKeys.driveLink(link.token, in: drive.slot), to: nil)
+        guard link.terms.role == .uploader else { return }
+        let uploads = try entry.view.fileUploads(in: drive) {
+            $0.finished == nil && $0.user == link.creator
+                && $0.plan.fingerprint?.starts(with: link.uploadPrefix) == true
+        }
+        for upload in uploads { try entry.uploads.abort(UploadName(bucket: drive, id: upload.id)) }
     }
 }
 
@@ -162,7 +182,7 @@ package struct DeleteDriveLink: Command {
         else { return .noSuchLink }
         let found = try entry.view.drive(self.drive).find(ItemPath(from: link.item.number))
         guard try self.mayDelete(link, to: found.items, entry) else { return .noSuchLink }
-        try entry.slotRows.set(DriveLinkRows.self, key, to: nil)
+        try DriveLinkRows.delete(link, in: entry)
         entry.invalidateAccess(to: self.drive)
         if let item = found.item, let tree = try entry.tree(of: self.drive) {
             try entry.audit(

@@ -20,7 +20,8 @@ package struct ExpireRows: Command {
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         for row in self.rows where entry.hasSpareRows {
-            guard let value = try entry.view.value(of: row), try self.hasExpired(row, value, entry)
+            guard let slot = row.slot, try entry.enter(slot),
+                let value = try entry.view.value(of: row), try self.hasExpired(row, value, entry)
             else { continue }
             try row.section.expire(row.key, value, in: entry)
         }
@@ -30,7 +31,6 @@ package struct ExpireRows: Command {
     private func hasExpired(
         _ row: SlotRowName, _ value: [UInt8], _ entry: OpenEntry
     ) throws(StoreError) -> Bool {
-        guard let slot = row.slot, case .owned = try entry.ownership(of: slot) else { return false }
         do throws(FormatError) {
             guard let end = try row.section.expiry(of: value) else { return false }
             return end <= entry.now

@@ -37,7 +37,7 @@ package final class UserDirectory: Sendable {
 
     /// The account that a username or email address stands for.
     struct Account {
-        /// The username. An unknown address gets one that nobody has, so that sign-ins with it take
+        /// The username. An unknown login gets one that nobody has, so that sign-ins with it take
         /// the same steps, and meet the same limits, as those of an existing user.
         let name: UserName
         let user: User?
@@ -86,16 +86,22 @@ package final class UserDirectory: Sendable {
         guard let address = EmailAddress(login) else {
             guard let name = UserName(login.lowercased()) else { return nil }
             let user = try await self.find(UserQuery(name), deadline: deadline)
-            return Account(name: name, user: user)
+            return Account(name: user == nil ? Self.nobody(for: name.text) : name, user: user)
         }
-        let hash = SHA256.hash(Array(address.text.utf8))
-        guard let nobody = UserName(Hex.encode(hash.prefix(20))) else {
-            brokenInvariant("40 hexadecimal digits are a valid user name")
-        }
+        let nobody = Self.nobody(for: address.text)
         let name = try await self.find(EmailClaimQuery(address), deadline: deadline) ?? nobody
         let user = try await self.find(UserQuery(name), deadline: deadline)
         return user?.confirmedEmail == address
             ? Account(name: name, user: user) : Account(name: nobody, user: nil)
+    }
+
+    /// Returns the name under which an unknown login is throttled. Typed in, that name is unknown
+    /// too and gets another, so its throttle can't reveal whether the login is unknown.
+    private static func nobody(for login: String) -> UserName {
+        guard let name = UserName(Hex.encode(SHA256.hash(Array(login.utf8)).prefix(20))) else {
+            brokenInvariant("40 hexadecimal digits are a valid user name")
+        }
+        return name
     }
 
     /// Returns the user who has a confirmed email address, if any.
