@@ -259,7 +259,7 @@ let all: [Target] = [
         Placement Primitives SimulatedRuntime StoreNode Telemetry Wire
         """),
     module(
-        "Sources/Testing/SyncSimulation",
+        "Sources/Testing/Workloads",
         """
         Catalog ClusterClient Cryptography FileClient IORuntime ObjectAccess Primitives
         SimulatedRuntime Simulation SyncAgent Telemetry
@@ -270,7 +270,7 @@ let all: [Target] = [
     program("Sources/Testing/holdfast-chaos", "ChaosKit IORuntime Primitives Settings"),
     program(
         "Sources/Testing/holdfast-simulate",
-        "IORuntime Primitives Settings Simulation SyncSimulation"),
+        "IORuntime Primitives Settings Simulation Workloads"),
 
     module("Tests/Support/CatalogNames", "Catalog Placement Primitives"),
     module(
@@ -433,7 +433,7 @@ let all: [Target] = [
         MetaNode Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
         SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
         """),
-    tests("Tests/Testing/SyncSimulationTests", "SyncSimulation TestSupport"),
+    tests("Tests/Testing/WorkloadsTests", "TestSupport Workloads"),
     tests("Tests/Tidy", "TestSupport", data: ["banned-terms.txt"]),
 ]
 

@@ -1,7 +1,7 @@
 import IORuntime
 import Settings
 import Simulation
-import SyncSimulation
+import Workloads
 
 /// Runs the requested seeds: a single one in this process, or several in worker processes.
 struct SeedRuns {

@@ -1,6 +1,6 @@
-import SyncSimulation
 import TestSupport
 import Testing
+import Workloads
 
 /// Replay a failure with `holdfast-simulate --sync --seed N --trace`.
 struct SyncSeedTests {

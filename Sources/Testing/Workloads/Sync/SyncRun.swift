@@ -1,8 +1,3 @@
-// SyncSimulation runs sync agents on simulated devices against a simulated cluster, all of them
-// production code. Start with `SyncRun`. A seed's `SyncScenario` chooses the file systems, the
-// workload and the faults; each `SimulatedDevice` has a `DeviceUser`, and a `DriveWriter` uses the
-// API. They tell the `EditModel` what they wrote and destroyed.
-
 import Catalog
 import ClusterClient
 import Cryptography

@@ -1,0 +1,34 @@
+import IORuntime
+import Primitives
+import SimulatedRuntime
+
+/// Clients that use one part of the product during a `SimulationRun`, and check its answers.
+///
+/// Several workloads share a cluster, so each uses its own users and buckets. All methods run on
+/// the loop of the cluster's client machine.
+package protocol SimulatedWorkload: Sendable {
+    /// The name in reports and on the command line.
+    static var name: String { get }
+
+    /// - Parameters:
+    ///   - span: How long `run` will last.
+    ///   - random: The source of all its choices.
+    init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator)
+
+    /// Creates users and files, before any fault.
+    func setUp() async throws
+
+    /// Works under faults. Returns soon after `end`.
+    func run(until end: Instant) async throws
+
+    /// Writes and reads once through one edge, and returns whether both succeeded.
+    func probe(through machine: SimulatedNode) async -> Bool
+
+    /// Compares the cluster with the model, once `machines` have recovered. Others may stay down.
+    func verify(through machines: [SimulatedNode]) async throws
+
+    /// The failed checks.
+    var violations: [String] { get }
+    /// The number of operations whose results were checked.
+    var checkedOperations: Int { get }
+}

@@ -1,0 +1,9 @@
+// Workloads uses the whole product in the simulator, through its real APIs, and compares the answers
+// with plain models. Each folder has one `SimulatedWorkload`, and `Workloads.all` lists them.
+
+import Simulation
+
+package enum Workloads {
+    /// The workloads from which a seed chooses.
+    package static let all: [any SimulatedWorkload.Type] = []
+}
