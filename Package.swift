@@ -247,7 +247,7 @@ let all: [Target] = [
         Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime Linearizability
         Primitives Signing Telemetry
         """),
-    module("Sources/Testing/Linearizability", ""),
+    module("Sources/Testing/Linearizability", "Formats Primitives"),
     module(
         "Sources/Testing/SimulatedRuntime",
         "CSimulation Cryptography IORuntime OrderedStorage Primitives"),
@@ -267,7 +267,9 @@ let all: [Target] = [
     program(
         "Sources/Testing/holdfast-bench",
         "Catalog ClusterClient Formats IORuntime Node Placement Primitives Settings"),
-    program("Sources/Testing/holdfast-chaos", "ChaosKit IORuntime Primitives Settings"),
+    program(
+        "Sources/Testing/holdfast-chaos",
+        "ChaosKit IORuntime Linearizability Primitives Settings"),
     program(
         "Sources/Testing/holdfast-simulate",
         "IORuntime Primitives Settings Simulation Workloads"),

@@ -1,6 +1,8 @@
 // Linearizability checks histories of reads and writes, whether the simulator or a chaos scenario
 // recorded them. `ObjectOperation` is one entry of a history, and `LinearizabilityChecker` searches
-// for an order that explains them all.
+// for an order that explains them all. `HistoryFile` reads histories that other programs recorded.
+
+import Primitives
 
 /// Checks whether one object's history is linearizable: whether a single register could have
 /// produced it, with each operation taking effect between its call and its return.
@@ -14,8 +16,8 @@ package struct LinearizabilityChecker {
     /// The result of checking a history.
     package enum Verdict: Sendable, Equatable {
         case linearizable
-        /// No valid order exists. The value is the longest valid prefix that was found.
-        case notLinearizable(longestPrefix: [ObjectOperation])
+        /// No valid order exists. `offendingPart` shows why.
+        case notLinearizable
         case undecided
     }
 
@@ -31,26 +33,28 @@ package struct LinearizabilityChecker {
         var match: Int
     }
 
-    /// A visited search state: the set of linearized operations, and the resulting value.
+    /// A visited search state: a hash of the linearized operations, and the resulting value.
     private struct Configuration: Hashable {
-        let taken: [UInt64]
+        let taken: UInt128
         let value: UInt64?
     }
 
     private let operations: [ObjectOperation]
     /// A doubly linked list whose sentinel is at position 0.
     private var events: [Event]
-    private var taken: [UInt64]
+    /// The XOR of the linearized operations' `mask`s (Zobrist hashing).
+    private var taken: UInt128 = 0
 
-    /// Checks the operations on one object, which initially doesn't exist.
-    package static func check(_ operations: [ObjectOperation]) -> Verdict {
-        var checker = LinearizabilityChecker(operations.filter(Self.isObservable))
-        return checker.search()
-    }
-
-    /// A get without a response doesn't constrain the order.
-    private static func isObservable(_ operation: ObjectOperation) -> Bool {
-        operation.action != .get || operation.outcome != .unknown
+    /// Checks the operations on one object, whose value is `initial` before them.
+    package static func check(_ operations: [ObjectOperation], initial: UInt64? = nil) -> Verdict {
+        // Each unknown outcome can double the search, but matters only if something depends on it.
+        let relevant = operations.filter { operation in
+            operation.outcome != .unknown
+                || operation.action != .get
+                    && operations.contains { $0.dependsOn(operation.action.written) }
+        }
+        var checker = LinearizabilityChecker(relevant)
+        return checker.search(from: initial)
     }
 
     private init(_ operations: [ObjectOperation]) {
@@ -58,8 +62,7 @@ package struct LinearizabilityChecker {
         var order: [(time: Int, operation: Int, isCall: Bool)] = []
         for (number, operation) in operations.enumerated() {
             order.append((operation.call, number, true))
-            let isOpen = operation.outcome == .unknown
-            order.append((isOpen ? Int.max : operation.end, number, false))
+            order.append((operation.latestEffect, number, false))
         }
         order.sort { ($0.time, $0.operation) < ($1.time, $1.operation) }
         var events = [Event(operation: -1, isCall: false, previous: -1, next: -1, match: -1)]
@@ -78,14 +81,12 @@ package struct LinearizabilityChecker {
             }
         }
         self.events = events
-        self.taken = [UInt64](repeating: 0, count: operations.count / 64 + 1)
     }
 
-    private mutating func search() -> Verdict {
+    private mutating func search(from initial: UInt64?) -> Verdict {
         var path: [(event: Int, value: UInt64?)] = []
-        var longest: [Int] = []
         var tried: Set<Configuration> = []
-        var value: UInt64?
+        var value = initial
         var position = self.events[0].next
         var steps = 0
         while self.events[0].next >= 0 {
@@ -99,16 +100,12 @@ package struct LinearizabilityChecker {
                     path.append((position, value))
                     value = after.value
                     self.lift(position)
-                    if path.count > longest.count { longest = path.map(\.event) }
                     position = self.events[0].next
                 } else {
                     position = event.next
                 }
             } else {
-                guard let last = path.popLast() else {
-                    let longestPrefix = longest.map { self.operations[self.events[$0].operation] }
-                    return .notLinearizable(longestPrefix: longestPrefix)
-                }
+                guard let last = path.popLast() else { return .notLinearizable }
                 value = last.value
                 self.putBack(last.event)
                 position = self.events[last.event].next
@@ -143,22 +140,23 @@ package struct LinearizabilityChecker {
     }
 
     private func configuration(with operation: Int, _ after: Value) -> Configuration {
-        var taken = self.taken
-        taken[operation / 64] |= 1 << UInt64(operation % 64)
-        return Configuration(taken: taken, value: after.value)
+        Configuration(taken: self.taken ^ Self.mask(operation), value: after.value)
+    }
+
+    private static func mask(_ operation: Int) -> UInt128 {
+        let number = 2 * UInt64(operation)
+        return UInt128(StableHash.mix(number + 1)) << 64 | UInt128(StableHash.mix(number + 2))
     }
 
     /// Removes a call and its return from the list.
     private mutating func lift(_ call: Int) {
-        let operation = self.events[call].operation
-        self.taken[operation / 64] |= 1 << UInt64(operation % 64)
+        self.taken ^= Self.mask(self.events[call].operation)
         self.unlink(call)
         self.unlink(self.events[call].match)
     }
 
     private mutating func putBack(_ call: Int) {
-        let operation = self.events[call].operation
-        self.taken[operation / 64] &= ~(1 << UInt64(operation % 64))
+        self.taken ^= Self.mask(self.events[call].operation)
         self.link(self.events[call].match)
         self.link(call)
     }

@@ -7,11 +7,14 @@ package struct ObjectOperation: Sendable, Equatable {
         case matches(UInt64)
     }
 
-    /// The requested operation. All puts of a history write distinct values.
+    /// The requested operation.
     package enum Action: Sendable, Equatable, CustomStringConvertible {
         case put(UInt64, Condition)
         case delete
         case get
+
+        /// The value that a put or delete leaves.
+        var written: UInt64? { if case .put(let value, _) = self { value } else { nil } }
 
         package var description: String {
             switch self {
@@ -45,5 +48,19 @@ package struct ObjectOperation: Sendable, Equatable {
         self.outcome = outcome
         self.call = call
         self.end = end
+    }
+
+    /// The last time at which the operation can take effect.
+    var latestEffect: Int { self.outcome == .unknown ? .max : self.end }
+
+    /// Returns whether the operation's outcome or effect may be due to finding `value`.
+    func dependsOn(_ value: UInt64?) -> Bool {
+        switch (self.action, self.outcome) {
+        case (_, .refused): true
+        case (_, .read(let found)): found == value
+        case (.put(_, .matches(let wanted)), _): wanted == value
+        case (.put(_, .absent), _): value == nil
+        case _: false
+        }
     }
 }

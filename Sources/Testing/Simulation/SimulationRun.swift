@@ -154,10 +154,11 @@ package final class SimulationRun {
             switch LinearizabilityChecker.check(operations) {
             case .linearizable: break
             case .undecided: self.violations.append("\(key): the checker reached its step limit")
-            case .notLinearizable(let longestPrefix):
-                self.violations.append(
-                    "\(key): not linearizable; only \(longestPrefix.count) of \(operations.count) "
-                        + "operations can be ordered")
+            case .notLinearizable:
+                let part = LinearizabilityChecker.offendingPart(of: operations).map {
+                    "\($0.call)-\($0.end) \($0.action): \($0.outcome)"
+                }
+                self.violations.append("\(key): not linearizable: \(part.joined(separator: "; "))")
             }
         }
     }

@@ -1,5 +1,5 @@
-// Workloads uses the whole product in the simulator, through its real APIs, and compares the answers
-// with plain models. Each folder has one `SimulatedWorkload`, and `Workloads.all` lists them.
+// Workloads uses the whole product in the simulator, through its real APIs, and compares the
+// answers with plain models. Each folder has one `SimulatedWorkload`; `Workloads.all` lists them.
 
 import Simulation
 

@@ -13,6 +13,7 @@ enum HoldfastChaos {
         usage: holdfast-chaos kill-nodes [--minutes M] [--seed S] [--dir DIR]
                holdfast-chaos failover [--kills N] [--pauses N] [--dir DIR]
                holdfast-chaos partitions [--faults NAME,…] [--seconds N] [--seed S] [--dir DIR]
+               holdfast-chaos check FILE
 
         Runs a fault scenario against a new cluster of five processes on free local ports. Exits
         with 0 on success, 1 if a check failed, and 2 for a usage error.
@@ -62,6 +63,10 @@ enum HoldfastChaos {
         var words = ProgramEnvironment.arguments[...]
         guard let name = words.popFirst() else { Self.exit(2, Self.help) }
         if ["help", "--help", "-h"].contains(name) { Self.exit(0, Self.help) }
+        if name == "check" {
+            let words = Array(words)
+            RealEnvironment.run(loopCount: 1) { await CheckCommand.run(words, $0) }
+        }
         let scenario: Scenario
         let options: ParsedOptions
         do throws(OptionError) {

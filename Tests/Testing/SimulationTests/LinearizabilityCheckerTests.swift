@@ -29,11 +29,7 @@ struct LinearizabilityCheckerTests {
             Operation(.put(2, .none), .done, call: 3, end: 4),
             Operation(.get, .read(1), call: 5, end: 6),
         ])
-        guard case .notLinearizable(let longestPrefix) = verdict else {
-            Issue.record("\(verdict)")
-            return
-        }
-        #expect(longestPrefix.count == 2)
+        #expect(verdict == .notLinearizable)
     }
 
     @Test func `a lost acknowledged put is not linearizable`() {
