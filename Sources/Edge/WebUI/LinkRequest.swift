@@ -20,8 +20,9 @@ struct LinkRequest {
         case unknown
     }
 
-    /// Parts of a `User-Agent`, in lower case.
-    private static let downloaders = ["wget", "aria2", "httpie", "powershell", "python-", "rclone"]
+    /// Parts of a `User-Agent`, in lower case. HTTP libraries, such as Python's, don't belong here,
+    /// because robots and mail scanners use them too.
+    private static let downloaders = ["wget", "aria2", "httpie", "powershell", "rclone"]
     private static let punctuation = Array(".,;:!?)]>'\"* ".utf8)
 
     let secret: String

@@ -87,6 +87,24 @@ import Testing
         }
     }
 
+    @Test func `a script must ask for a download only if the link has a limit`() throws {
+        try LinkTests.run { ben, plans, visitor, _ in
+            let file = try await ben.id("\(plans)/a.txt")
+            let unlimited = try await ben.link(file).string("path")
+            for agent in ["python-requests/2.32.3", "Python-urllib/3.12"] {
+                let script = ["User-Agent": agent, "Accept": "*/*"]
+                let saved = try await visitor.expect(200, "GET \(unlimited)", headers: script)
+                expectEqual(saved.text, "plan a")
+                let once = try await ben.link(file, ["max_downloads": 1]).string("path")
+                try await visitor.expect(403, "GET \(once)", headers: script)
+                let ticket = try await visitor.expect(303, "GET \(once)?download", headers: script)
+                    .requiredHeader("location")
+                expectEqual(
+                    try await visitor.expect(200, "GET \(ticket)", headers: script).text, "plan a")
+            }
+        }
+    }
+
     @Test func `a program needs a link's password, and a robot learns no name`() throws {
         try LinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["password": "a:b"]).string("path") + "/a.txt"

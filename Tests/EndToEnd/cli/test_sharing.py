@@ -147,7 +147,8 @@ def test_a_link_to_a_folder_may_collect_files(ada, notes, plan):
 
 def test_a_link_may_limit_its_downloads(ada, plan):
     url = ada.run("link", plan, "--downloads", "1").strip()
-    assert fetch(url).body == b"first" and fetch(url).status == 403
+    assert b"add ?download" in fetch(url).body
+    assert fetch(f"{url}?download").body == b"first" and fetch(f"{url}?download").status == 403
     (link,) = ada.json("link", plan, "--list")
     assert link["downloads"] == link["maxDownloads"] == 1
     assert "1 of 1 downloads" in ada.run("link", plan, "--list")
