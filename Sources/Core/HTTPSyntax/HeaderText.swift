@@ -13,15 +13,24 @@ package enum HeaderText {
     /// Returns the `Content-Disposition` of a download (RFC 6266), with an ASCII name for clients
     /// such as curl, which ignore `filename*`.
     package static func attachment(named name: String) -> String {
-        // Clients disagree about escapes in `filename` (Appendix D).
-        let plain = name.unicodeScalars.map { scalar -> Character in
-            let isSafe =
-                (0x20..<0x7f).contains(scalar.value) && !"\"\\%".unicodeScalars.contains(scalar)
-            return isSafe ? Character(scalar) : "_"
-        }
+        let plain = name.map(Self.transliterated).joined()
         let encoded = PercentCoding.encode(Array(name.utf8), keepingSlashes: false)
-        return "attachment; filename=\"\(String(plain))\"; "
+        return "attachment; filename=\"\(plain)\"; "
             + "filename*=UTF-8''\(String(decoding: encoded, as: UTF8.self))"
+    }
+
+    /// Returns a character of a file name in ASCII: without its accents, or else as `_`.
+    private static func transliterated(_ character: Character) -> String {
+        if character.isASCII, let byte = character.utf8.first {
+            // Clients disagree about escapes in `filename` (RFC 6266 Appendix D).
+            let isSafe = (0x20..<0x7f).contains(byte) && !"\"\\%".utf8.contains(byte)
+            return isSafe ? String(character) : "_"
+        }
+        let plain = String(decoding: FoldedName.withoutAccents(String(character)), as: UTF8.self)
+        // Some characters decompose to slashes, dots or quotes.
+        let isSafe = plain.allSatisfy { $0.isLetter || $0.isNumber || $0 == " " || $0 == "'" }
+        guard isSafe, Self.isASCII(plain), !plain.isEmpty else { return "_" }
+        return character.isUppercase ? plain.uppercased() : plain
     }
 
     private static func isASCII(_ text: some StringProtocol) -> Bool {

@@ -5,7 +5,16 @@ import Testing
     @Test func `a download has a name for clients that ignore extended parameters`() {
         #expect(
             HeaderText.attachment(named: "é \"1\".txt")
-                == "attachment; filename=\"_ _1_.txt\"; filename*=UTF-8''%C3%A9%20%221%22.txt")
+                == "attachment; filename=\"e _1_.txt\"; filename*=UTF-8''%C3%A9%20%221%22.txt")
+    }
+
+    @Test(arguments: [
+        ("Müller.pdf", "Muller.pdf"), ("Mu\u{308}ller", "Muller"), ("Łódź Straße", "Lodz Strasse"),
+        ("写真.jpg", "__.jpg"), ("‥／a＂", "__a_"), ("\u{301}", "_"), ("a\r\nb", "a_b"),
+    ])
+    func `a download's ASCII name is transliterated where that is safe`(name: String, plain: String)
+    {
+        #expect(HeaderText.attachment(named: name).hasPrefix("attachment; filename=\"\(plain)\";"))
     }
 
     @Test(arguments: [
