@@ -13,7 +13,8 @@ enum LinkCommand {
                    holdfast link revoke --all BUCKET  revoke all links to a bucket
 
             Anyone who has the URL can use it, at any edge, until it expires or is revoked.
-            To create, list, copy or revoke links to a drive, see holdfast help drives.
+            For links to a drive, see holdfast help drives. To request files, use
+            holdfast link FOLDER --upload [--title TEXT].
 
               --expires DURATION lifetime, such as 90s, 15m or 1h (default 1h, at most 7d)
               --starts DURATION  delay until the link becomes valid

@@ -19,9 +19,10 @@ enum SearchCommand {
                                  spreadsheet, presentation, archive or other
               --after DATE, --before DATE
                                  last changed: 2026-01-31 (UTC), or a time in RFC 3339
-              -l, --long         also print the time (UTC) and the size
+              -l, --long         also print the time (UTC), the size, and the name of a
+                                 shared item whose path is an ID
               --json             print one JSON object per line, with the fields id, path,
-                                 isFolder, sizeBytes and lastModified
+                                 name, isFolder, sizeBytes and lastModified
 
             Connection options: holdfast help connection
 
@@ -60,6 +61,7 @@ enum SearchCommand {
     private struct Line: Encodable {
         let id: String
         let path: String
+        let name: String
         let isFolder: Bool
         let sizeBytes: UInt64
         let lastModified: String
@@ -67,12 +69,16 @@ enum SearchCommand {
 
     private static func line(_ file: DriveFile, _ options: ParsedOptions) -> String {
         guard options.flag("json") else {
-            return ObjectList(isJSON: false, isHuman: true, isLong: options.flag("long"))
+            let isLong = options.flag("long")
+            let line = ObjectList(isJSON: false, isHuman: true, isLong: isLong)
                 .line(file, as: file.path)
+            guard isLong, file.path == file.id else { return line }
+            return "\(line.dropLast())  (\(TransferText.printable(file.name)))\n"
         }
         return JSONLine.text(
             Line(
-                id: file.id, path: file.path, isFolder: file.isFolder, sizeBytes: file.sizeBytes,
+                id: file.id, path: file.path, name: file.name, isFolder: file.isFolder,
+                sizeBytes: file.sizeBytes,
                 lastModified: file.updated))
     }
 }

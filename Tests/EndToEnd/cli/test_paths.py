@@ -110,6 +110,20 @@ def test_search_prints_paths_that_other_commands_accept(ada, plan):
     assert [line["path"] for line in ada.json("search", "notes", "--type", "folder")] == [f"{ada}/notes"]
 
 
+def test_search_names_a_shared_item_whose_path_is_an_id(ada, bob):
+    bob.put("budget.txt", "sums")
+    bob.run("share", "budget.txt", "--with", ada)
+    ada.find("budget.txt")
+    [found] = ada.json("search", "budget")
+    assert found["name"] == "budget.txt"
+    assert ada.run("search", "-l", "budget").endswith(f"  {found['path']}  (budget.txt)\n")
+    assert ada.run("search", "budget") == f"{found['path']}\n"
+
+
+def test_link_help_shows_how_to_request_files(ada):
+    assert "--upload [--title TEXT]" in ada.run("link", "--help")
+
+
 def test_whoami_shows_the_user_and_a_quota_that_was_given_with_a_unit(new_shell):
     ada = new_shell("ada", "--quota", "5GB")
     assert ada.json("whoami")[0]["quotaBytes"] == 5 * 10**9
