@@ -13,4 +13,7 @@ def test_previews_rewinds_and_undoes(user, sign_in):
     ada.press_in_dialog("Rewind")
     expect(ada.link("ransom.txt")).to_be_hidden()
     ada.press("Undo")
+    expect(ada.text("1 item will be restored")).to_be_visible()
+    user.send("GET", f"content/{user.name}/ransom.txt", status=404)
+    ada.press_in_dialog("Rewind")
     expect(ada.link("ransom.txt")).to_be_visible()

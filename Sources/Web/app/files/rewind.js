@@ -29,7 +29,8 @@ const actions = {
     older_version: [null, "Gets an older version: the one from that time is no longer kept"],
 };
 
-export async function showRewind(folder) {
+/** @param undone the job of a rewind to undo, which is then preselected */
+export async function showRewind(folder, undone = null) {
     const operation = `files/${folder.id}/rewind`;
     const body = element("div", {}, element("p", {class: "hint", role: "status"}, "Loading activity…"));
     const preview = element("div", {class: "rewind-preview", "aria-live": "polite"});
@@ -66,9 +67,9 @@ export async function showRewind(folder) {
     try {
         const [{earliest, activity}, {jobs}] = await Promise.all(
             [send("GET", `${operation}/activity`, {waitSeconds}), send("GET", "jobs")]);
-        const last = jobs.filter(job => job.kind === "rewind" && job.source_id === folder.id)
+        const last = undone ?? jobs.filter(job => job.kind === "rewind" && job.source_id === folder.id)
             .sort((a, b) => a.created_at.localeCompare(b.created_at)).at(-1);
-        body.replaceChildren(timePicker(earliest, activity, last, choose), preview);
+        body.replaceChildren(timePicker(earliest, activity, last, choose, undone?.undo_to), preview);
     } catch (error) {
         body.replaceChildren(element("p", {class: "problem", role: "alert"}, error.message));
     }
@@ -84,7 +85,7 @@ function shortDate(time) {
 }
 
 /** A chart of changes per day, a list of bursts that it selects from, and a field for any other time. */
-function timePicker(earliest, activity, lastRewind, choose) {
+function timePicker(earliest, activity, lastRewind, choose, initial) {
     const local = time => new Date(time - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
     const field = element("input", {
         type: "datetime-local", step: 1, min: local(new Date(earliest)),
@@ -105,6 +106,7 @@ function timePicker(earliest, activity, lastRewind, choose) {
             `${shortDate(lastRewind.created_at)}: your rewind`) : null,
         activity.toReversed().map(burst => element("option", {value: before(burst)},
             `${shortDate(burst.first_at)}: ${format.count(burst.changes, "change")}`)));
+    if (initial) select(initial);
 
     const byDay = Map.groupBy(activity, burst => format.day(burst.first_at));
     const total = bursts => bursts.reduce((sum, burst) => sum + burst.changes, 0);
@@ -160,10 +162,11 @@ function describe(page, folder, load) {
             list, more));
 }
 
-async function rewind(folder, time, isUndo = false) {
+async function rewind(folder, time) {
     let job;
     let deletion = {};
-    const undo = () => job && !isUndo ? {text: "Undo", run: () => rewind(folder, job.undo_to, true)} : null;
+    // Undoing also reverses what was changed since the rewind, so it needs a preview too.
+    const undo = () => job ? {text: "Undo", run: () => showRewind(folder, job)} : null;
     const end = toast("Preparing the rewind…", {kind: "busy"});
     try {
         job = await send("POST", `files/${folder.id}/rewind`, {body: {to: time}, waitSeconds}).finally(end);
@@ -171,8 +174,7 @@ async function rewind(folder, time, isUndo = false) {
         deletion = {drive: driveOf(folder), since: job.undo_to, until: "9"};
         ownDeletions.push(deletion);
         await waitForJob(job, ended => { deletion.until = ended.updated_at; });
-        toast(isUndo ? "Undid the rewind" : `Rewound ${title(folder)} to ${format.exactDate(time)}`,
-            {action: undo(), isPersistent: !isUndo});
+        toast(`Rewound ${title(folder)} to ${format.exactDate(time)}`, {action: undo(), isPersistent: true});
     } catch (error) {
         toast(job ? error.message : `Couldn’t rewind ${title(folder)}. ${error.message}`,
             {kind: "problem", action: undo(), isPersistent: true});
