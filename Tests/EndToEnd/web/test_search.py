@@ -5,10 +5,13 @@ from playwright.sync_api import expect
 
 pytestmark = pytest.mark.long
 
+BLANK_PDF = (b"%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj\n"
+             b"3 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 99 99]>>endobj\ntrailer<</Root 1 0 R>>\n%%EOF\n")
+
 
 def test_enter_searches_shares_too_and_filters_survive_a_reload(ada, user, cluster):
     friend = cluster.add_user()
-    file = friend.send("PUT", f"content/{friend.name}/beach rules.pdf", b"x", status=201)
+    file = friend.send("PUT", f"content/{friend.name}/beach rules.pdf", BLANK_PDF, status=201)
     friend.send("POST", f"files/{file['id']}/grants", {"username": user.name, "role": "viewer"}, status=201)
     ada.open("Shared with me")
     expect(ada.link("beach rules.pdf").first).to_be_visible()
@@ -40,3 +43,20 @@ def test_a_favorite_is_marked_and_listed_and_has_details(ada, user):
     ada.key("Escape")
     ada.menu_item("plan.txt", "Remove from favorites").click()
     expect(ada.heading("No favorites")).to_be_visible()
+
+
+def test_details_show_a_link_on_an_ancestor_but_not_a_file_request(ada, user):
+    for path, role in ("trip", "viewer"), ("trip/photos", "uploader"):
+        file = user.send("PUT", f"content/{user.name}/{path}/new.txt", b"x", status=201)
+        user.send("POST", f"files/{file['parent_id']}/links", {"role": role}, status=201)
+    ada.open("trip", "photos")
+    ada.menu_item("beach 1.png", "Details").click()
+    expect(ada.text("through")).to_have_text(["1, through “trip”"])
+
+
+def test_the_selection_bar_fits_the_window(ada):
+    ada.select("trip")
+    for width in 730, 1030, 1200, 1410:
+        ada.page.set_viewport_size({"width": width, "height": 800})
+        expect(ada.button("Delete")).to_be_in_viewport(ratio=1)
+        assert ada.page.locator(".bar strong").evaluate("node => node.scrollWidth <= node.clientWidth")

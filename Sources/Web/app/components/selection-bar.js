@@ -12,6 +12,6 @@ export function selectionBar(items, entries, {clear, detail = ""}) {
         element("span", {class: "detail"}, detail),
         element("span", {class: "spacer"}),
         ...entries.filter(entry => entry !== null && !entry.isMenuOnly).map(({text, icon, run}) =>
-            button(text, run, {icon, "aria-label": text})),
+            button(text, run, {icon, title: text, "aria-label": text})),
     ];
 }

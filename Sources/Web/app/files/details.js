@@ -6,8 +6,8 @@ import {grantsOn, linksTo} from "../api/sharing.js";
 import {openDialog} from "../components/dialog.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {locationOf} from "../core/locations.js";
-import {canShare, titleOfRole} from "../core/roles.js";
+import {folderName, locationOf} from "../core/locations.js";
+import {canRead, canShare, titleOfRole} from "../core/roles.js";
 import {linkToPath} from "../core/route.js";
 import {changedAt} from "./sorting.js";
 import {thumbnailOf} from "./thumbnails.js";
@@ -61,13 +61,25 @@ function properties(file, close) {
 
 /** Only those who can share an item may see who else has access. */
 async function access(file) {
-    const [grants, links] = canShare(file) ? await Promise.all([grantsOn(file), linksTo(file)]) : [[], []];
+    const [grants, links] = canShare(file) ? await Promise.all([grantsOn(file), linksReaching(file)]) : [[], []];
     return definitions([
         ["Owner", file.owner], ["You", titleOfRole(file.role)],
         ...grants.map(grant => [grant.display_name || grant.username,
             titleOfRole(grant.role) + (grant.through.id === file.id ? "" : `, through “${grant.through.name}”`)]),
-        ...(links.length > 0 ? [["Links", format.number(links.length)]] : []),
+        ...links.map(({through, count}) => ["Links",
+            format.number(count) + (through.id === file.id ? "" : `, through “${folderName(through)}”`)]),
     ]);
+}
+
+/** Counts the links on an item and on the ancestors that the user manages. An ancestor's file requests don't expose it. */
+async function linksReaching(file, isAncestor = false) {
+    const [links, above] = await Promise.all([
+        linksTo(file),
+        file.path.includes("/") ? drive.get(file.parent_id)
+            .then(parent => canShare(parent) ? linksReaching(parent, true) : []) : [],
+    ]);
+    const count = links.filter(link => !isAncestor || (link.status === "active" && canRead(link))).length;
+    return count > 0 ? [{through: file, count}, ...above] : above;
 }
 
 async function activity(file) {

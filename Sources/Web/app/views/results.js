@@ -126,7 +126,7 @@ class ResultsView {
         this.grid.show(files);
         const names = drives => drives.map(drive => `“${titleOfRoot(drive)}”`).join(", ");
         const missing = unavailable.filter(drive => !indexing.includes(drive));
-        this.status.replaceChildren(...summary,
+        this.status.replaceChildren(...summary, summary.some(Boolean) && indexing.length + missing.length > 0 ? " ·" : "",
             indexing.length > 0 ? ` Still searching ${names(indexing)}…` : "",
             missing.length > 0 ? element("strong", {}, ` Couldn’t include ${names(missing)}. Try again later.`) : "");
         this.#message.replaceChildren(...(files.length > 0 || indexing.length > 0 ? []
