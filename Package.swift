@@ -261,8 +261,8 @@ let all: [Target] = [
     module(
         "Sources/Testing/Workloads",
         """
-        Catalog ClusterClient Cryptography FileClient IORuntime ObjectAccess Primitives
-        SimulatedRuntime Simulation SyncAgent Telemetry
+        Catalog ClusterClient Cryptography FileClient Formats HTTPSyntax HTTPTransport IORuntime
+        ObjectAccess Primitives SimulatedRuntime Simulation SyncAgent Telemetry
         """),
     program(
         "Sources/Testing/holdfast-bench",
