@@ -24,7 +24,11 @@ extension DriveAccess {
             }
             do throws(DriveError) {
                 return try await drive.restore(found.place, as: name)
-            } catch { guard error == .refused(.nameTaken) else { throw error } }
+            } catch {
+                // A concurrent request has restored it.
+                if error == .refused(.changed) { throw .refused(.noSuchItem) }
+                guard error == .refused(.nameTaken) else { throw error }
+            }
         }
         throw .refused(.nameTaken)
     }

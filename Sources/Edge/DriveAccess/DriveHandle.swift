@@ -156,8 +156,10 @@ package struct DriveHandle<Failure: Error> {
         _ place: LocatedItem, as name: ItemName
     ) async throws(Failure) -> LocatedItem {
         let folder = place.folders.prefix { $0.isPresent }.last?.number ?? place.top
+        // Someone else may have restored and moved it since `place` was read.
         return try await self.move(
-            ItemPath(from: place.item.number), to: ItemPath(from: folder, [name]))
+            ItemPath(from: place.item.number), to: ItemPath(from: folder, [name]),
+            precondition: .absent)
     }
 
     /// Permanently deletes an item that is in the trash.

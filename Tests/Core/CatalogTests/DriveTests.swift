@@ -87,6 +87,16 @@ import Wire
         #expect(try world.ask(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
     }
 
+    @Test func `a late restore doesn't move an item that has been restored`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        let item = ItemPath(from: try world.change(world.delete(path("a"))).item.number)
+        let restore = MoveItem(item, to: path("a"), in: world.drive, by: ada, precondition: .absent)
+        try world.change(restore)
+        try world.change(world.move(item, to: path("b")))
+        #expect(try world.send(restore) == .driveRefused(.changed))
+    }
+
     @Test func `a large trash is emptied without affecting other files`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("stays")))

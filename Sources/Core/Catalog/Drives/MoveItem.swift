@@ -18,7 +18,8 @@ package struct MoveItem: DriveCommand {
     /// Whether an existing file at the target gets the source's content as a new version. See
     /// `AtomicSave`.
     package let replaces: Bool
-    /// A condition on the source. With any condition, the source must not be in the trash.
+    /// A condition on the source. With `.absent` it must be in the trash, as for a restore. With
+    /// any other condition it must not.
     package let precondition: ItemPrecondition
 
     package init(
@@ -47,10 +48,12 @@ package struct MoveItem: DriveCommand {
         if let refusal = try tree.refusal(toTake: item, from: source.folders, by: self.subject) {
             return .driveRefused(refusal)
         }
-        guard source.isPresent || self.precondition == .none else {
+        guard source.isPresent || self.precondition == .none || self.precondition == .absent else {
             return .driveRefused(.noSuchItem)
         }
-        guard self.precondition.holds(for: item) else { return .driveRefused(.changed) }
+        guard self.precondition.holds(for: source.isPresent ? item : nil) else {
+            return .driveRefused(.changed)
+        }
         let start = self.target.start == .none ? item.folder : self.target.start
         let target = try tree.view.find(ItemPath(from: start, self.target.names))
         if let refusal = try self.refusal(for: target, of: item, source, tree) {
