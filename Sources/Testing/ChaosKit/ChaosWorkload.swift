@@ -121,6 +121,7 @@ package struct ChaosWorkload: Sendable {
                 try await client.objects.remove(object)
             }
         } catch {
+            self.cluster.timeline.operation(since: began, succeeded: false)
             if case .retriesExhausted(_, _, .unreachable, _, attempts: 1) = error {
                 await self.history.wasNotSent(object)
                 return .notSent
@@ -128,6 +129,7 @@ package struct ChaosWorkload: Sendable {
             await self.history.becameUnknown(object, because: error)
             return .unknown
         }
+        self.cluster.timeline.operation(since: began, succeeded: true)
         await self.history.acknowledged(object, bucket: bucket, began: began)
         return .acknowledged
     }
@@ -166,10 +168,13 @@ package struct ChaosWorkload: Sendable {
         _ object: RemotePath, _ client: FileClient, edge: String, isFinal: Bool
     ) async {
         let floor = await self.history.readFloor(object)
+        let began = self.cluster.loop.now
         do throws(FileClientError) {
             let bytes = try await client.objects.bytes(of: object, limit: Self.maxObjectBytes)
+            self.cluster.timeline.operation(since: began, succeeded: true)
             await self.history.read(object, bytes, since: floor, edge: edge, isFinal: isFinal)
         } catch {
+            self.cluster.timeline.operation(since: began, succeeded: false)
             await self.history.readFailed(object, error, edge: edge, isFinal: isFinal)
         }
     }

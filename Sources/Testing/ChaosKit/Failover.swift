@@ -110,6 +110,7 @@ package struct Failover: Sendable {
         case .killed: try await self.cluster.kill([victim])
         case .paused: try await self.cluster.pause(victim)
         }
+        self.cluster.timeline.fault("\(fault.rawValue) node \(victim)")
         _ = try await self.cluster.wait(
             within: Self.recoveryTimeout, pollingEvery: Self.pollInterval
         ) { await probe.recovery != nil }

@@ -93,6 +93,8 @@ package struct KillNodes: Sendable {
         let leaders = await self.cluster.leaders()
         await history.killing(victims, leaders: leaders)
         try await self.cluster.kill(victims)
+        let names = victims.map(\.description).joined(separator: " and ")
+        self.cluster.timeline.fault("killed node \(names)")
         _ = try await self.cluster.wait(
             within: Self.recoveryTimeout, pollingEvery: Self.pollInterval
         ) { () throws(ProcessClusterError) in

@@ -20,6 +20,7 @@ actor ProbeWriter {
     private nonisolated let buckets: [String]
     /// A client of all edges, followed by one per node that avoids that node's edge.
     private nonisolated let clients: [FileClient]
+    private let timeline: Timeline
     private var avoided = 0
     private var isEnding = false
     private var inFlight: [Int]
@@ -31,6 +32,7 @@ actor ProbeWriter {
 
     init(on cluster: ProcessCluster) {
         self.loop = cluster.loop
+        self.timeline = cluster.timeline
         let everyone = cluster.nodes
         self.clients =
             [cluster.client()]
@@ -79,8 +81,10 @@ actor ProbeWriter {
         do throws(FileClientError) {
             try await self.clients[self.avoided].objects.put(bytes: content.bytes, as: object)
             self.acknowledged(in: bucket, began: began)
+            self.timeline.operation(since: began, succeeded: true)
         } catch {
             // Failed writes are expected during an outage.
+            self.timeline.operation(since: began, succeeded: false)
         }
         self.inFlight[bucket] -= 1
     }

@@ -49,6 +49,7 @@ package actor ProcessCluster {
     package nonisolated var unownedExecutor: UnownedSerialExecutor {
         self.loop.asUnownedSerialExecutor()
     }
+    package nonisolated let timeline: Timeline
     private let statuses: StatusClient
     private var processes: [NodeID: ChildProcess] = [:]
 
@@ -57,6 +58,7 @@ package actor ProcessCluster {
         self.variables = variables
         self.environment = environment
         self.loop = environment.loops[0]
+        self.timeline = Timeline(on: environment.loops[0])
         self.statuses = StatusClient(environment, loop: environment.loops[0])
     }
 

@@ -42,6 +42,7 @@ enum HoldfastChaos {
 
           --dir DIR     the cluster's directory, which must not exist; it is kept after a failure
                         (default: a new directory in TMPDIR)
+          --page FILE   write the verdict, with a timeline of latency and faults, as a web page
 
         """
 
@@ -72,11 +73,11 @@ enum HoldfastChaos {
         do throws(OptionError) {
             switch name {
             case "kill-nodes":
-                options = try OptionParser(values: ["minutes", "seed", "dir"]).parse(Array(words))
+                options = try OptionParser(values: ["minutes", "seed", "dir", "page"]).parse(Array(words))
             case "failover":
-                options = try OptionParser(values: ["kills", "pauses", "dir"]).parse(Array(words))
+                options = try OptionParser(values: ["kills", "pauses", "dir", "page"]).parse(Array(words))
             case "partitions":
-                options = try OptionParser(values: ["faults", "seconds", "seed", "dir"])
+                options = try OptionParser(values: ["faults", "seconds", "seed", "dir", "page"])
                     .parse(Array(words))
             default:
                 Self.exit(2, "error: unknown scenario '\(name)'; see holdfast-chaos --help\n")
@@ -88,10 +89,10 @@ enum HoldfastChaos {
         do throws(SettingsError) {
             scenario = try Self.scenario(name, SettingSources(options: options), options)
         } catch { Self.exit(2, "error: \(error)\n") }
-        let directory = options.value("dir")
+        let (directory, page) = (options.value("dir"), options.value("page"))
         ResourceLimits.raiseDescriptorLimit()
         RealEnvironment.run(loopCount: 1) { environment in
-            await Self.run(scenario, directory: directory, environment)
+            await Self.run(scenario, named: name, directory: directory, page: page, environment)
         }
     }
 
@@ -141,7 +142,8 @@ enum HoldfastChaos {
     }
 
     private static func run(
-        _ scenario: Scenario, directory: String?, _ environment: RealEnvironment
+        _ scenario: Scenario, named name: String, directory: String?, page: String?,
+        _ environment: RealEnvironment
     ) async -> Int32 {
         let base = ProgramEnvironment.variable("TMPDIR") ?? "/tmp"
         let directory =
@@ -153,18 +155,20 @@ enum HoldfastChaos {
         do throws(ProcessClusterError) {
             let cluster = try await ProcessCluster.create(
                 ProcessCluster.Plan(program: program, directory: directory), in: environment)
-            let status = await Self.run(scenario, on: cluster, environment)
+            let passed = await Watcher(name, cluster, page: page).run { log in
+                await Self.run(scenario, on: cluster, environment, log: log)
+            }
             await cluster.killAll()
-            if status == 0 { return await Self.remove(directory, environment) }
+            if passed { return await Self.remove(directory, environment) }
             Terminal.write("the cluster's data and logs are in \(directory)\n", to: .output)
-            return status
+            return 1
         } catch { return Self.failed("\(error)") }
     }
 
     private static func run(
-        _ scenario: Scenario, on cluster: ProcessCluster, _ environment: RealEnvironment
-    ) async -> Int32 {
-        let log: @Sendable (String) -> Void = { Terminal.write($0 + "\n", to: .output) }
+        _ scenario: Scenario, on cluster: ProcessCluster, _ environment: RealEnvironment,
+        log: @escaping @Sendable (String) -> Void
+    ) async -> Verdict {
         func announced(_ seed: UInt64?) -> UInt64 {
             let seed = seed ?? environment.randomBytes(4).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
             log("seed \(seed)")
@@ -187,9 +191,8 @@ enum HoldfastChaos {
                 let report = try await Partitions(plan, on: cluster, report: log).run()
                 (lines, passed) = (report.lines, report.passed)
             }
-        } catch { return Self.failed("\(error)") }
-        log("\n" + lines.joined(separator: "\n"))
-        return passed ? 0 : 1
+        } catch { return Verdict(.failed, lines: ["error: \(error)"]) }
+        return Verdict(passed ? .passed : .failed, lines: lines)
     }
 
     private static func remove(_ directory: String, _ environment: RealEnvironment) async -> Int32 {

@@ -21,6 +21,7 @@ actor PartitionWorkload {
         self.loop.asUnownedSerialExecutor()
     }
     private let requester: DriveRequester
+    private let timeline: Timeline
     private let edges: [NodeID]
     private let prefix: String
     private nonisolated let start: Instant
@@ -35,6 +36,7 @@ actor PartitionWorkload {
     init(on cluster: ProcessCluster, _ requester: DriveRequester, prefix: String, seed: UInt64) {
         self.loop = cluster.loop
         self.requester = requester
+        self.timeline = cluster.timeline
         self.edges = cluster.nodes
         self.prefix = prefix
         self.start = cluster.loop.now
@@ -95,6 +97,7 @@ actor PartitionWorkload {
         let result = await self.requester.send(request)
         let entry = PartitionHistory.Entry(request, result, during: began..<self.now)
         self.history.entries.append(entry)
+        self.timeline.operation(since: self.start + began, succeeded: entry.isServed)
         self.inFlight[edge, default: [:]][path, default: 0] -= 1
         if request.action == .delete, entry.isServed || result == .notSent {
             self.openDeletes[path, default: 0] -= 1

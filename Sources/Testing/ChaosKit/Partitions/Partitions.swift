@@ -125,7 +125,7 @@ package struct Partitions: Sendable {
         _ schedule: FaultSchedule, under workload: PartitionWorkload
     ) async throws(ProcessClusterError) -> Range<Duration> {
         try await self.cluster.wait(for: Self.quietPeriod)
-        let began = workload.now
+        let (began, start) = (workload.now, self.cluster.loop.now)
         var state = NetworkState()
         for step in schedule.steps {
             try await self.change(from: state, to: step.state)
@@ -133,6 +133,7 @@ package struct Partitions: Sendable {
             try await self.cluster.wait(for: step.span)
         }
         let healed = workload.now
+        self.cluster.timeline.fault(schedule.summary, since: start)
         try await self.change(from: state, to: NetworkState())
         _ = try await self.cluster.wait(
             within: Self.recoveryTimeout, pollingEvery: Self.pollInterval
