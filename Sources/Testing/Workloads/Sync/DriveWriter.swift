@@ -66,7 +66,7 @@ final class DriveWriter: @unchecked Sendable {
             name: self.random.pick(self.scenario.names.filter { $0 != SyncScenario.ignoredName })
                 ?? "")
         let path = (folder.map { $0.item.path + "/" } ?? "") + place.name
-        let target = self.random.pick(listing.filter { $0.item.path != SyncRun.sharedFolder })
+        let target = self.random.pick(listing.filter { $0.item.path != SyncWorkload.sharedFolder })
         switch (self.random.below(5), target) {
         case (0, _): try await self.apply(.createFolder(place), "creates the folder \(path)")
         case (1, let (remote, item)?):

@@ -1,0 +1,159 @@
+import FileClient
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import Simulation
+import SyncAgent
+import Telemetry
+
+/// Users edit files on devices that run the sync agent, and a program edits them through the API.
+/// They tell the `EditModel` what they wrote and destroyed. The workload checks that:
+///
+/// 1. All agents become up to date, all copies are then equal, and verifying them changes nothing.
+/// 2. Every edit that nobody knowingly overwrote, deleted or moved back is in a file (P12).
+/// 3. No file ever has content that nobody wrote.
+/// 4. If only one user writes, their agent never changes their folder.
+/// 5. No agent writes to an empty mount point.
+///
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
+package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
+    package static let name = "sync"
+    package static let buckets = [SyncWorkload.owner, SyncWorkload.guest]
+    static let sharedFolder = "shared"
+    /// How long the devices may take to converge after the last fault.
+    static let recoveryTimeout: Duration = .seconds(400)
+    private static let (owner, guest) = ("ada", "ben")
+
+    let scenario: SyncScenario
+    let model = EditModel()
+    private(set) var devices: [SimulatedDevice] = []
+    private let cluster: SimulatedCluster
+    private var writer: DriveWriter?
+    private var owner: APIUser?
+
+    private var simulator: Simulator { self.cluster.simulator }
+    package var violations: [String] { self.model.violations }
+    package var checkedOperations: Int { self.model.editCount }
+
+    init(_ cluster: SimulatedCluster, _ scenario: SyncScenario) {
+        self.cluster = cluster
+        self.scenario = scenario
+    }
+
+    package convenience init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator) {
+        var random = random
+        self.init(cluster, SyncScenario(span: span, &random))
+    }
+
+    /// Creates the users and the devices, and waits until each agent has set up its folder.
+    package func setUp() async throws {
+        let process = self.cluster.clientMachine.environment
+        let owner = try await self.signUp(Self.owner)
+        let client = FileClient(process, loop: process.loops[0], options: owner)
+        let drive = try await RemoteFolder.open(Self.owner, createsMissing: false, client: client)
+        var (path, guest) = (Self.owner, owner)
+        if self.scenario.isShared, let drives = client.drives {
+            _ = try await drive.apply([
+                .createFolder(RemotePlace(parent: drive.number, name: Self.sharedFolder))
+            ])
+            let folder = try await drives.existing("\(Self.owner)/\(Self.sharedFolder)")
+            guest = try await self.signUp(Self.guest)
+            try await drives.share(folder, with: Self.guest, as: .editor)
+            path = folder.id
+        }
+        for index in self.scenario.devices.indices {
+            let device = try SimulatedDevice(
+                index, self.cluster, self.scenario, self.model, client: index == 1 ? guest : owner,
+                remotePath: path)
+            self.devices.append(device)
+            device.start()
+        }
+        let end = self.simulator.now + Self.recoveryTimeout
+        while !self.devices.allSatisfy({
+            [.upToDate, .incomplete].contains($0.agent?.status.state)
+        }) {
+            guard self.simulator.now < end else {
+                throw APIUser.StepError(step: "the first sync: \(self.devices.map(\.statusText))")
+            }
+            try await self.simulator.loop.sleep(for: .milliseconds(100))
+        }
+        self.writer = DriveWriter(drive, in: self.simulator, self.scenario, self.model)
+    }
+
+    /// Creates a user, and returns the options of a client that is signed in as them.
+    private func signUp(_ name: String) async throws -> FileClientOptions {
+        let user = try await APIUser.create(name, in: self.cluster)
+        self.owner = self.owner ?? user
+        let edges = self.cluster.machines.map { EdgeAddress(SimulatedClient.edge(of: $0)) }
+        return FileClientOptions(edges: edges, .session(Redacted(user.token ?? "")))
+    }
+
+    package func run(until end: Instant) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for device in self.devices { group.addTask { try await device.work(until: end) } }
+            if self.scenario.hasDriveWriter, let writer {
+                group.addTask { try await writer.work(until: end) }
+            }
+            try await group.waitForAll()
+        }
+    }
+
+    /// Marks the drive as a favorite, since any file would be synced and confuse the model.
+    package func probe(through machine: SimulatedNode) async -> Bool {
+        let list = "/v1/favorites"
+        let write = await self.owner?.send("PUT", "\(list)/\(Self.owner):1", through: machine)
+        guard write?.isSuccess == true else { return false }
+        return await self.owner?.send("GET", list, through: machine)?.isSuccess == true
+    }
+
+    /// The agents choose their own edges.
+    package func verify(through machines: [SimulatedNode]) async throws {
+        guard let writer else { return }
+        // Let the last interruptions pass.
+        try await self.simulator.loop.sleep(for: .seconds(1))
+        for device in self.devices { await device.recover() }
+
+        guard let items = try await self.converge(writer) else { return }
+        for device in self.devices { device.agent?.verify() }
+        try await self.simulator.loop.sleep(for: .seconds(5))
+        guard let verified = try await self.converge(writer) else { return }
+        if verified != items {
+            self.model.fail(
+                "verifying changed the drive: \(Item.difference(verified, from: items))")
+        }
+        self.model.check(verified)
+    }
+
+    /// Waits until all agents are up to date and their folders equal the drive's. Returns all items
+    /// of the drive, or `nil` after a timeout.
+    private func converge(_ writer: DriveWriter) async throws -> [Item]? {
+        let end = self.simulator.now + Self.recoveryTimeout
+        let prefix = self.scenario.isShared ? Self.sharedFolder + "/" : ""
+        while true {
+            try await self.simulator.loop.sleep(for: .seconds(1))
+            for device in self.devices {
+                device.user.tidy()
+                device.attend()
+            }
+            let isLate = self.simulator.now >= end
+            guard isLate || self.devices.allSatisfy({ $0.agent?.status.state == .upToDate }) else {
+                continue
+            }
+            let items = try await writer.list().map(\.item)
+            let expected = items.filter { $0.path.hasBytePrefix(prefix) }.map {
+                Item(path: String($0.path.dropFirst(prefix.count)), kind: $0.kind, edit: $0.edit)
+            }
+            let behind = self.devices.filter {
+                $0.agent?.status.state != .upToDate || $0.user.items() != expected
+            }
+            if behind.isEmpty { return items }
+            guard isLate else { continue }
+            for device in behind {
+                self.model.fail(
+                    "\(device.machine.name) didn't converge: \(device.statusText); "
+                        + Item.difference(device.user.items(), from: expected))
+            }
+            return nil
+        }
+    }
+}
