@@ -15,12 +15,14 @@ enum HoldfastSimulate {
         usage: holdfast-simulate [OPTIONS]
                holdfast-simulate --sync [OPTIONS]
                holdfast-simulate --scenario NAME [OPTIONS]
+               holdfast-simulate --list FILE [--jobs N]
 
         Runs a cluster of production nodes on one thread in virtual time, with a random workload
         and random faults, and checks the result. A seed reproduces its run exactly.
 
           --seed S         the first seed (default 1)
           --seeds N        the number of consecutive seeds (default 1)
+          --seconds N      run consecutive seeds for this much real time
           --nodes N        the number of nodes: 1, or at least 3 (default 5); seeds that change
                            voters add a spare
           --minutes M      virtual minutes of workload and faults (default 1)
@@ -42,14 +44,19 @@ enum HoldfastSimulate {
           --at MODE:STEPS  crash at one step or at each step of a range: n3-killed:117,
                            n1-power-cut:1-20, all-power-cut:9
 
-        Prints one line per run, or per crash mode. Exits with 0 on success, 1 if a check failed,
-        and 2 for a usage error.
+        With --list, each line of FILE holds the arguments of a run. A comment starts with #.
+
+        Prints one line per run, or per crash mode, and after a failure the command that repeats
+        it. Exits with 0 on success, 1 if a check failed, and 2 for a usage error.
 
         """
 
     private static let parser = OptionParser(
         flags: ["trace", "every-step", "sync"],
-        values: ["seed", "seeds", "nodes", "minutes", "jobs", "scenario", "sample", "at"])
+        values: [
+            "seed", "seeds", "nodes", "minutes", "jobs", "scenario", "sample", "at", "seconds",
+            "list",
+        ])
 
     static func main() {
         RealEnvironment.run(loopCount: 1) { environment in
@@ -70,7 +77,12 @@ enum HoldfastSimulate {
         do throws(UsageError) {
             let jobs = try Self.number(options, "jobs", in: 1...1024)
             let workers = try WorkerProcesses(environment, width: jobs.map(Int.init))
-            if options.isGiven("scenario") {
+            if let path = options.value("list") {
+                guard words.count(where: { $0.hasPrefix("--") }) == (jobs == nil ? 1 : 2) else {
+                    throw UsageError(reason: "only --jobs can be used with --list")
+                }
+                passed = try await SeedList(path, workers, in: environment).run()
+            } else if options.isGiven("scenario") {
                 passed = try await ScenarioRuns(options, workers).run()
             } else {
                 passed = try await SeedRuns(options, workers).run()
@@ -91,6 +103,12 @@ enum HoldfastSimulate {
                     + "\(range.lowerBound) to \(range.upperBound)")
         }
         return number
+    }
+
+    /// Prints the command that repeats a failed run.
+    static func showCommand(_ arguments: [String]) {
+        let program = ProgramEnvironment.executablePath ?? "holdfast-simulate"
+        Terminal.write("  repeat: \(program) \(arguments.joined(separator: " "))\n", to: .output)
     }
 
     private static func usageError(_ reason: String) -> Int32 {

@@ -23,7 +23,7 @@ struct ScenarioRuns {
     private let workers: WorkerProcesses
 
     init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
-        for name in ["nodes", "minutes", "sync"] where options.isGiven(name) {
+        for name in ["nodes", "minutes", "seconds", "sync"] where options.isGiven(name) {
             throw UsageError(reason: "option '--\(name)' cannot be used with --scenario")
         }
         let name = options.value("scenario") ?? "all"
@@ -95,11 +95,19 @@ struct ScenarioRuns {
             for violation in report.violations {
                 Terminal.write("  violation: \(violation)\n", to: .output)
             }
+            if !report.passed { Self.showCommand(scenario, seed, point) }
             return report
         } catch {
             Terminal.write("\(scenario) seed=\(seed): could not run: \(error)\n", to: .output)
             return nil
         }
+    }
+
+    private static func showCommand(_ scenario: CrashScenario, _ seed: UInt64, _ point: CrashPoint?)
+    {
+        HoldfastSimulate.showCommand(
+            ["--scenario", scenario.rawValue, "--seed", String(seed)]
+                + (point.map { ["--at", "\($0.mode.name):\($0.step)"] } ?? []))
     }
 
     // MARK: Sweeps
@@ -160,6 +168,7 @@ struct ScenarioRuns {
                 Terminal.write(
                     "\(scenario.rawValue) seed=\(seed) \(mode.name) step=\(step) FAILED: "
                         + "the process \(abnormalExit)\n", to: .output)
+                Self.showCommand(scenario, seed, CrashPoint(mode, step: step))
             }
         }
         Terminal.write(

@@ -7,6 +7,8 @@ import Workloads
 struct SeedRuns {
     private let settings: SimulationSettings
     private let seeds: [UInt64]
+    /// The real time after which no further seed starts.
+    private let timeLimit: Duration?
     private let isTraced: Bool
     /// The duration of the edits if the runs are `SyncRun`s.
     private let syncSpan: Duration?
@@ -21,7 +23,11 @@ struct SeedRuns {
         var settings = SimulationSettings()
         var inherited: [String] = []
         let first = try HoldfastSimulate.number(options, "seed", in: 0...UInt64.max) ?? 1
-        let count = try HoldfastSimulate.number(options, "seeds", in: 1...1_000_000) ?? 1
+        let seconds = try HoldfastSimulate.number(options, "seconds", in: 1...1_000_000)
+        let count =
+            try HoldfastSimulate.number(options, "seeds", in: 1...1_000_000)
+            ?? (seconds == nil ? 1 : 1_000_000)
+        self.timeLimit = seconds.map { .seconds($0) }
         if let nodes = try HoldfastSimulate.number(options, "nodes", in: 1...64) {
             guard nodes != 2 else {
                 throw UsageError(reason: "a cluster needs 1 node, or at least 3")
@@ -52,20 +58,25 @@ struct SeedRuns {
 
     /// Returns whether every seed passed.
     func run() async -> Bool {
-        if self.seeds.count == 1 { return self.runHere(self.seeds[0]) }
+        if self.seeds.count == 1 {
+            if self.runHere(self.seeds[0]) { return true }
+            HoldfastSimulate.showCommand(self.arguments(for: self.seeds[0]))
+            return false
+        }
         var failed: [UInt64] = []
-        let jobs = self.seeds.map { ["--seed", String($0)] + self.inherited }
-        await self.workers.run(jobs) { index, result in
-            for line in result.output { Terminal.write(line + "\n", to: .output) }
-            if let abnormalExit = result.abnormalExit {
-                Terminal.write("seed \(self.seeds[index]): FAILED: \(abnormalExit)\n", to: .output)
-            }
+        let jobs = self.seeds.map(self.arguments)
+        await self.workers.run(jobs, within: self.timeLimit) { index, result in
+            result.show(jobs[index])
             if !result.passed { failed.append(self.seeds[index]) }
         }
         guard !failed.isEmpty else { return true }
         let seeds = failed.map(String.init).joined(separator: " ")
         Terminal.write("error: failed seeds: \(seeds)\n", to: .errors)
         return false
+    }
+
+    private func arguments(for seed: UInt64) -> [String] {
+        ["--seed", String(seed)] + self.inherited
     }
 
     private func runHere(_ seed: UInt64) -> Bool {
@@ -77,7 +88,7 @@ struct SeedRuns {
             }
             return report.violations.isEmpty
         } catch {
-            Terminal.write("seed \(seed): could not run: \(error)\n", to: .output)
+            Terminal.write("seed \(seed): FAILED: could not run: \(error)\n", to: .output)
             return false
         }
     }

@@ -24,6 +24,15 @@ struct WorkerProcesses: Sendable {
             case nil: "did not exit within \(WorkerProcesses.limit)"
             }
         }
+
+        /// Prints the output, and reports a crash, which the worker with `arguments` could not.
+        func show(_ arguments: [String]) {
+            for line in self.output { Terminal.write(line + "\n", to: .output) }
+            guard let abnormalExit = self.abnormalExit else { return }
+            let seed = arguments.drop { $0 != "--seed" }.dropFirst().first ?? "1"
+            Terminal.write("seed \(seed): FAILED: the process \(abnormalExit)\n", to: .output)
+            HoldfastSimulate.showCommand(arguments)
+        }
     }
 
     /// A worker's timeout, in real time.
@@ -44,13 +53,18 @@ struct WorkerProcesses: Sendable {
     }
 
     /// Runs one worker per argument list, and passes the results to `each` in the order of `jobs`.
-    func run(_ jobs: [[String]], each: (Int, WorkerResult) -> Void) async {
+    /// No job starts after `timeLimit`.
+    func run(
+        _ jobs: [[String]], within timeLimit: Duration? = nil, each: (Int, WorkerResult) -> Void
+    ) async {
+        let end = timeLimit.map { self.environment.now + $0 }
         var waiting: [Int: WorkerResult] = [:]
         var delivered = 0
         await withTaskGroup(of: (Int, WorkerResult).self) { group in
             var next = 0
             while delivered < jobs.count {
                 while next < jobs.count, next - delivered - waiting.count < self.width {
+                    if let end, self.environment.now >= end { break }
                     let index = next
                     group.addTask { (index, await self.run(jobs[index])) }
                     next += 1
