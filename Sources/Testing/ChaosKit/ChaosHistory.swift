@@ -50,6 +50,8 @@ package actor ChaosHistory {
     private var lastAcknowledgement: Instant
     /// The buckets that have acknowledged a write since the last kill.
     private var recoveredBuckets: Set<Int> = []
+    /// For each bucket, when the latest of its acknowledged writes began.
+    private var latestWrites: [Int: Instant] = [:]
 
     package init(bucketCount: Int, on loop: any EventLoop) {
         self.bucketCount = bucketCount
@@ -71,6 +73,7 @@ package actor ChaosHistory {
         self.ledger.acknowledged(object)
         self.longestWriteGap = max(self.longestWriteGap, now - self.lastAcknowledgement)
         self.lastAcknowledgement = now
+        self.latestWrites[bucket] = max(began, self.latestWrites[bucket] ?? began)
         guard var kill = self.kills.last, began >= kill.time else { return }
         kill.firstWrite = kill.firstWrite ?? (now - kill.time)
         self.recoveredBuckets.insert(bucket)
@@ -78,6 +81,11 @@ package actor ChaosHistory {
             kill.everyBucket = kill.everyBucket ?? (now - kill.time)
         }
         self.kills[self.kills.count - 1] = kill
+    }
+
+    /// Returns whether every bucket has acknowledged a write that began at `time` or later.
+    package func hasWrittenEverywhere(since time: Instant) -> Bool {
+        self.latestWrites.values.count { $0 >= time } == self.bucketCount
     }
 
     package func wasNotSent(_ object: RemotePath) { self.ledger.wasNotSent(object) }

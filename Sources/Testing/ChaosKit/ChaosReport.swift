@@ -1,7 +1,7 @@
 import FileClient
 import Primitives
 
-/// The result of the `kill-nodes` scenario.
+/// The result of a scenario that runs the `ChaosWorkload`.
 package struct ChaosReport: Sendable {
     private let history: Snapshot
     private let seed: UInt64
@@ -51,7 +51,7 @@ package struct ChaosReport: Sendable {
         let ledger = self.history.ledger
         let kills = self.history.kills
         var lines = [
-            "kill-nodes: seed \(self.seed), \(Self.seconds(self.span)) of load, "
+            "seed \(self.seed), \(Self.seconds(self.span)) of load, "
                 + "\(Self.seconds(self.checkSpan)) of final reads",
             "",
             "writes acknowledged          \(ledger.acknowledgedWrites) "
@@ -63,20 +63,23 @@ package struct ChaosReport: Sendable {
                 + "\(self.history.failures.reads) failed"
                 + Self.example(self.history.failures.lastRead),
             "final reads                  \(self.history.finalReads)",
-            "kills                        \(kills.count), "
-                + "\(kills.filter { $0.nodes.count > 1 }.count) of two nodes at once, "
-                + "\(kills.filter { !$0.ledGroups.isEmpty }.count) of a leader",
             "longest without a write      \(Self.milliseconds(self.history.longestWriteGap))",
-            "kill to first write          " + Self.spread(kills.compactMap(\.firstWrite)),
-            "kill to write in all buckets " + Self.spread(kills.compactMap(\.everyBucket)),
-            "  when a leader was killed   "
-                + Self.spread(
-                    kills.filter { !$0.ledGroups.isEmpty }.compactMap(\.everyBucket)),
-            "",
             "losses                       \(self.losses)",
             "wrong reads during the load  \(self.wrongReads)",
-            "kills that stopped writes    \(self.stalls)",
         ]
+        if !kills.isEmpty {
+            let ofLeaders = kills.filter { !$0.ledGroups.isEmpty }
+            lines += [
+                "",
+                "kills                        \(kills.count), "
+                    + "\(kills.filter { $0.nodes.count > 1 }.count) of two nodes at once, "
+                    + "\(ofLeaders.count) of a leader",
+                "kill to first write          " + Self.spread(kills.compactMap(\.firstWrite)),
+                "kill to write in all buckets " + Self.spread(kills.compactMap(\.everyBucket)),
+                "  when a leader was killed   " + Self.spread(ofLeaders.compactMap(\.everyBucket)),
+                "kills that stopped writes    \(self.stalls)",
+            ]
+        }
         for violation in self.history.violations.prefix(Self.shownViolations) {
             lines.append(
                 "  \(violation.object): \(violation.verdict), read through \(violation.edge)"

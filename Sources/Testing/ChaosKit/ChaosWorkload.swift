@@ -179,11 +179,10 @@ package struct ChaosWorkload: Sendable {
         }
     }
 
-    /// Reads every object that was ever written, each through a single edge, using all edges in
-    /// turn.
-    package func readEverything() async {
+    /// Reads every object that was ever written, each through a single edge, using the edges of
+    /// `nodes` in turn.
+    package func readEverything(through nodes: [NodeID]) async {
         let objects = await self.history.ledger.objects
-        let nodes = self.cluster.nodes
         await withTaskGroup(of: Void.self) { group in
             for (index, node) in nodes.enumerated() {
                 group.addTask {

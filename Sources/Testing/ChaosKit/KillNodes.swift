@@ -58,7 +58,7 @@ package struct KillNodes: Sendable {
             return (began, loop.now)
         }
         self.report("reading everything back")
-        await workload.readEverything()
+        await workload.readEverything(through: self.cluster.nodes)
         return await ChaosReport(
             history, seed: self.plan.seed, span: ended - began,
             checkSpan: loop.now - ended)

@@ -37,6 +37,60 @@ extension ProcessCluster {
         return leaders
     }
 
+    /// Runs a program to its end. Returns its output, followed by its errors.
+    ///
+    /// - Throws: `.expected` unless it exits with `status` within two minutes.
+    @discardableResult
+    nonisolated func execute(
+        _ program: String, _ arguments: [String], status: Int32 = 0
+    ) async throws(ProcessClusterError) -> String {
+        let captured = ChildCommand.Output.captured(limitBytes: 64 << 10)
+        let process: ChildProcess
+        do throws(ProcessError) {
+            process = try await self.environment.start(
+                ChildCommand(
+                    program: program, arguments: arguments, output: captured, errors: captured))
+        } catch { throw .process(error) }
+        let found = await process.exitStatus(by: self.loop.now + .seconds(120))
+        if found == nil { process.send(.kill) }
+        let bytes = await process.capturedOutput() + process.capturedErrors()
+        let text = String(decoding: bytes, as: UTF8.self)
+        guard found == .exited(status) else {
+            let line = ([program] + arguments).joined(separator: " ")
+            throw .expected("`\(line)` to exit with \(status); it printed:\n\(text)")
+        }
+        return text
+    }
+
+    /// Works with files on a thread that may block.
+    nonisolated func withFiles<Value: Sendable>(
+        _ work: @escaping @Sendable (any FileSystem) throws(FileError) -> Value
+    ) async throws(ProcessClusterError) -> Value {
+        let files = self.environment.files
+        do throws(FileError) {
+            return try await self.environment.blocking(.disk) { () throws(FileError) in
+                try work(files)
+            }
+        } catch { throw .file(error) }
+    }
+
+    /// Returns the content of a text file.
+    nonisolated func text(of path: String) async throws(ProcessClusterError) -> String {
+        try await self.withFiles { files throws(FileError) in
+            String(decoding: try files.contents(of: path, limit: 64 << 20), as: UTF8.self)
+        }
+    }
+
+    /// Compiles a C file of chaos/tools, in the source tree that this program was built from, into
+    /// the cluster's directory.
+    nonisolated func compile(_ tool: String, _ options: [String] = [])
+        async throws(ProcessClusterError)
+    {
+        let root = #filePath.split(separator: "/").dropLast(4).joined(separator: "/")
+        let (source, output) = ("/\(root)/chaos/tools/\(tool).c", "\(self.plan.directory)/\(tool)")
+        try await self.execute("clang", ["-O1", "-o", output, source] + options)
+    }
+
     /// Sleeps for `span`.
     nonisolated func wait(for span: Duration) async throws(ProcessClusterError) {
         do { try await self.loop.sleep(for: span) } catch { throw .cancelled }

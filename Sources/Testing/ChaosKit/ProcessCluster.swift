@@ -1,7 +1,7 @@
 // ChaosKit runs clusters of real `holdfast` processes and injects faults with signals and proxies,
 // for holdfast-chaos and for tests. Start with `ProcessCluster`, which manages the processes, and
-// the scenarios `KillNodes`, `Failover` and `Partitions`. chaos/README.md lists the promises (P1,
-// P2, …) that the scenarios check.
+// the scenarios `KillNodes`, `Failover`, `Partitions` and `MachineScenario`. chaos/README.md lists
+// the promises (P1, P2, …) that the scenarios check.
 
 import FileClient
 import Health
@@ -21,6 +21,9 @@ package actor ProcessCluster {
         package var nodeCount = 5
         /// Extra arguments for `holdfast server`.
         package var nodeArguments: [String] = []
+        /// A command that runs in the node's directory, and then executes its further arguments.
+        /// It needs `program` and `directory` to be absolute paths.
+        package var launcher: [String] = []
 
         package init(program: String, directory: String) {
             self.program = program
@@ -118,7 +121,7 @@ package actor ProcessCluster {
     /// Returns the first user's password.
     package func administratorPassword() async throws(ProcessClusterError) -> String {
         let path = self.plan.directory + "/admin-password"
-        return try await Self.contents(of: path, self.environment).filter { !$0.isNewline }
+        return try await self.text(of: path).filter { !$0.isNewline }
     }
 
     /// Sets the addresses at which `node` dials the other nodes, from its next start.
@@ -127,7 +130,7 @@ package actor ProcessCluster {
     ) async throws(ProcessClusterError) {
         let path = self.directory(of: node) + "/identity/node.conf"
         let routes = self.nodes.filter { $0 != node }.map { "\($0)@\(address($0))" }
-        let kept = try await Self.contents(of: path, self.environment).split(separator: "\n")
+        let kept = try await self.text(of: path).split(separator: "\n")
             .filter { !$0.hasPrefix("routes =") }
         let text = kept.joined(separator: "\n") + "\nroutes = \(routes.joined(separator: ","))\n"
         try await self.write(text, to: path)
@@ -143,6 +146,13 @@ package actor ProcessCluster {
         } catch { throw .file(error) }
     }
 
+    /// Returns the options that give a joining node the ports of `node`.
+    nonisolated func listenerArguments(of node: NodeID) -> [String] {
+        let port = Int(self.edge(of: node).address.port)
+        return zip(["http", "admin", "peer", "https"], Self.portOffsets)
+            .flatMap { ["--\($0)-listen", "127.0.0.1:\(port + $1)"] }
+    }
+
     private static func position(of node: NodeID) -> Int { Int(node.rawValue) - 1 }
 
     // MARK: - Starting and stopping
@@ -152,14 +162,15 @@ package actor ProcessCluster {
         if let process = self.processes[node], process.isRunning { throw .alreadyRunning(node) }
         let directory = self.directory(of: node)
         let log = directory + "/log"
+        let server =
+            [self.plan.program, "server", "--identity", directory + "/identity"]
+            + ["--data", directory + "/data"] + self.plan.nodeArguments
         // Only a process itself can ask to die with its parent. setpriv does that, so the program
         // under test needs no support for it.
         let command = ChildCommand(
             program: "setpriv",
-            arguments: [
-                "--pdeathsig", "KILL", self.plan.program, "server", "--identity",
-                directory + "/identity", "--data", directory + "/data",
-            ] + self.plan.nodeArguments + arguments,
+            arguments: ["--pdeathsig", "KILL"] + self.plan.launcher + server + arguments,
+            workingDirectory: self.plan.launcher.isEmpty ? nil : directory,
             output: .appended(path: log), errors: .appended(path: log))
         do throws(ProcessError) {
             self.processes[node] = try await self.environment.start(command)
@@ -256,6 +267,16 @@ package actor ProcessCluster {
         }
     }
 
+    /// Returns a node's process ID, or `nil` if it isn't running.
+    func processID(of node: NodeID) -> Int32? {
+        self.processes[node].flatMap { $0.isRunning ? $0.processID : nil }
+    }
+
+    /// Returns what `holdfast status` shows, or `nil` if no node responds.
+    func status() async -> ClusterStatus? {
+        try? await self.statuses.status(at: self.variables.adminAddresses)
+    }
+
     /// Throws `.exited` if a node has exited unexpectedly.
     package func checkAllRunning() async throws(ProcessClusterError) {
         let ended = self.processes.sorted { $0.key < $1.key }.first { !$0.value.isRunning }
@@ -274,7 +295,7 @@ package actor ProcessCluster {
     package func logTail(of node: NodeID) async -> String {
         do throws(ProcessClusterError) {
             let path = self.directory(of: node) + "/log"
-            let text = try await Self.contents(of: path, self.environment)
+            let text = try await self.text(of: path)
             return String(decoding: text.utf8.suffix(Self.logTailBytes), as: UTF8.self)
         } catch { return "(\(error))" }
     }

@@ -18,6 +18,8 @@ package enum ProcessClusterError: Error, Equatable, Sendable, CustomStringConver
     case notReady([NodeID], log: String)
     case alreadyRunning(NodeID)
     case notRunning(NodeID)
+    /// A step of a scenario didn't have the result that this text describes.
+    case expected(String)
     case cancelled
 
     package var description: String {
@@ -35,6 +37,7 @@ package enum ProcessClusterError: Error, Equatable, Sendable, CustomStringConver
                 + "first one's log ends with:\n\(log)"
         case .alreadyRunning(let node): "node \(node) is already running"
         case .notRunning(let node): "node \(node) is not running"
+        case .expected(let result): "expected \(result)"
         case .cancelled: "cancelled"
         }
     }

@@ -13,6 +13,8 @@ enum HoldfastChaos {
         usage: holdfast-chaos kill-nodes [--minutes M] [--seed S] [--dir DIR]
                holdfast-chaos failover [--kills N] [--pauses N] [--dir DIR]
                holdfast-chaos partitions [--faults NAME,…] [--seconds N] [--seed S] [--dir DIR]
+               holdfast-chaos SCENARIO [--seed S] [--dir DIR]
+               holdfast-chaos list
                holdfast-chaos check FILE
 
         Runs a fault scenario against a new cluster of five processes on free local ports. Exits
@@ -38,6 +40,10 @@ enum HoldfastChaos {
           --seconds N   the duration of each fault, 8 to 60 (default 12)
           --seed S      determines requests and faults, but not timing (default: random)
 
+        list shows all scenarios, and whether each needs root. The other ones inject faults of
+        power, disks and clocks under the load of kill-nodes. Without root, one that needs it is
+        reported as skipped, and exits with 0.
+
         All scenarios:
 
           --dir DIR     the cluster's directory, which must not exist; it is kept after a failure
@@ -58,7 +64,17 @@ enum HoldfastChaos {
         case killNodes(minutes: Int, seed: UInt64?)
         case failover(Failover.Plan)
         case partitions([Partitions.Fault], seconds: Int, seed: UInt64?)
+        case machine(MachineScenario, seed: UInt64?)
     }
+
+    private typealias Entry = (name: String, needsRoot: Bool, options: [String], summary: String)
+
+    private static let entries: [Entry] =
+        [
+            ("kill-nodes", false, ["minutes", "seed"], "one or two nodes are killed"),
+            ("failover", false, ["kills", "pauses"], "leaders are killed and paused"),
+            ("partitions", false, ["faults", "seconds", "seed"], "links are cut and delayed"),
+        ] + MachineScenario.all.map { ($0.name, $0.needsRoot, ["seed"], $0.summary) }
 
     static func main() {
         var words = ProgramEnvironment.arguments[...]
@@ -68,20 +84,19 @@ enum HoldfastChaos {
             let words = Array(words)
             RealEnvironment.run(loopCount: 1) { await CheckCommand.run(words, $0) }
         }
+        if name == "list" {
+            let lines = Self.entries.map {
+                "\($0.name)\t\($0.needsRoot ? "root" : "user")\t\($0.summary)\n"
+            }
+            Self.exit(0, lines.joined())
+        }
+        guard let entry = Self.entries.first(where: { $0.name == name }) else {
+            Self.exit(2, "error: unknown scenario '\(name)'; see holdfast-chaos list\n")
+        }
         let scenario: Scenario
         let options: ParsedOptions
         do throws(OptionError) {
-            switch name {
-            case "kill-nodes":
-                options = try OptionParser(values: ["minutes", "seed", "dir", "page"]).parse(Array(words))
-            case "failover":
-                options = try OptionParser(values: ["kills", "pauses", "dir", "page"]).parse(Array(words))
-            case "partitions":
-                options = try OptionParser(values: ["faults", "seconds", "seed", "dir", "page"])
-                    .parse(Array(words))
-            default:
-                Self.exit(2, "error: unknown scenario '\(name)'; see holdfast-chaos --help\n")
-            }
+            options = try OptionParser(values: entry.options + ["dir", "page"]).parse(Array(words))
         } catch {
             if error == .helpRequested { Self.exit(0, Self.help) }
             Self.exit(2, "error: \(error); see holdfast-chaos --help\n")
@@ -99,6 +114,9 @@ enum HoldfastChaos {
     private static func scenario(
         _ name: String, _ sources: SettingSources, _ options: ParsedOptions
     ) throws(SettingsError) -> Scenario {
+        if let scenario = MachineScenario.all.first(where: { $0.name == name }) {
+            return .machine(scenario, seed: try Self.seed(options))
+        }
         if name == "failover" {
             return .failover(
                 Failover.Plan(
@@ -146,15 +164,25 @@ enum HoldfastChaos {
         _ environment: RealEnvironment
     ) async -> Int32 {
         let base = ProgramEnvironment.variable("TMPDIR") ?? "/tmp"
-        let directory =
+        var directory =
             directory ?? "\(base)/holdfast-chaos-\(Hex.encode(environment.randomBytes(6)))"
+        if !directory.hasPrefix("/"), let current = ProgramEnvironment.currentDirectory {
+            directory = current + "/" + directory
+        }
         guard let program = HoldfastProgram.path else {
             return Self.failed("cannot find the holdfast executable")
         }
         Terminal.write("cluster in \(directory)\n", to: .output)
         do throws(ProcessClusterError) {
-            let cluster = try await ProcessCluster.create(
-                ProcessCluster.Plan(program: program, directory: directory), in: environment)
+            var plan = ProcessCluster.Plan(program: program, directory: directory)
+            if case .machine(let machine, _) = scenario { machine.configure(&plan) }
+            let cluster = try await ProcessCluster.create(plan, in: environment)
+            if case .machine(let machine, _) = scenario,
+                let reason = await machine.reasonToSkip(on: cluster)
+            {
+                Terminal.write("\(reason)\n\(name): skipped faults=0 operations=0\n", to: .output)
+                return await Self.remove(directory, environment)
+            }
             let passed = await Watcher(name, cluster, page: page).run { log in
                 await Self.run(scenario, on: cluster, environment, log: log)
             }
@@ -181,6 +209,10 @@ enum HoldfastChaos {
             case .killNodes(let minutes, let seed):
                 let plan = KillNodes.Plan(seed: announced(seed), span: .seconds(60 * minutes))
                 let report = try await KillNodes(plan, on: cluster, report: log).run()
+                (lines, passed) = (report.lines, report.passed)
+            case .machine(let machine, let seed):
+                let run = MachineRun(on: cluster, seed: announced(seed), report: log)
+                let report = try await run.run(machine)
                 (lines, passed) = (report.lines, report.passed)
             case .failover(let plan):
                 let report = try await Failover(plan, on: cluster, report: log).run()

@@ -1,0 +1,155 @@
+import FileClient
+import Health
+import IORuntime
+import Primitives
+
+/// Gives each node an ext4 file system of its own, in an image file in its directory.
+///
+/// A node mounts it in a private mount namespace. The kernel therefore unmounts it and frees the
+/// loop device when the node exits, even if the scenario itself is killed.
+enum LoopDisk: FaultMechanism {
+    /// The long commit interval keeps the journal from saving what the node didn't sync. Deleting
+    /// the filler lets a node that exited on a full disk start again.
+    private static let mount = """
+        mount -o loop,noinit_itable,commit=600 disk.img disk && rm -f disk/filler && exec "$@"
+        """
+
+    static func configure(_ plan: inout ProcessCluster.Plan) {
+        plan.launcher = ["unshare", "--mount", "sh", "-c", Self.mount, "sh"]
+        plan.nodeArguments = ["--reserve-mib", "128", "--low-space-mib", "64"]
+        plan.nodeArguments += ["--ballast-mib", "16"]
+    }
+
+    static func isAvailable(to cluster: ProcessCluster) async -> Bool {
+        let probe = ["--mount", "test", "-w", "/dev/loop-control"]
+        do { try await cluster.execute("unshare", probe) } catch { return false }
+        return true
+    }
+
+    static func install(in cluster: ProcessCluster) async throws(ProcessClusterError) {
+        try await cluster.compile("cut-power")
+        let script = """
+            cd "$0" && mkdir -p disk/data && touch disk/scratch-disk && ln -s disk/data data &&
+            /sbin/mkfs.ext4 -q -m 0 -E lazy_journal_init=1 -d disk disk.img 4G && rm -r disk/*
+            """
+        for node in cluster.nodes {
+            try await cluster.execute("sh", ["-c", script, cluster.directory(of: node)])
+        }
+    }
+
+    /// Returns the path at which other processes reach a running node's file system.
+    fileprivate static func path(
+        of node: NodeID, in run: MachineRun
+    ) async throws(ProcessClusterError) -> String {
+        guard let process = await run.cluster.processID(of: node) else { throw .notRunning(node) }
+        return "/proc/\(process)/cwd/disk"
+    }
+
+    /// Allocates all but `leftBytes` of each node's free space to a file.
+    fileprivate static func fill(
+        _ nodes: [NodeID], leftBytes: UInt64, in run: MachineRun
+    ) async throws(ProcessClusterError) {
+        for node in nodes {
+            let path = try await Self.path(of: node, in: run)
+            try await run.cluster.withFiles { files throws(FileError) in
+                // Never fill another file system.
+                try files.open(path + "/scratch-disk", .read).close()
+                let space = try files.space(path)
+                let filler = try files.open(path + "/filler", .create)
+                let size = leftBytes == 0 ? space.totalBytes : space.freeBytes - leftBytes
+                do throws(FileError) { try filler.preallocate(0..<size) } catch {
+                    // ext4 keeps what it could allocate.
+                    guard case .full = error else { throw error }
+                }
+            }
+        }
+    }
+
+    /// Deletes a node's filler. Returns `false` if the node has exited.
+    fileprivate static func free(
+        _ node: NodeID, in run: MachineRun
+    ) async throws(ProcessClusterError) -> Bool {
+        guard await run.status(of: node) != nil else { return false }
+        let path = try await Self.path(of: node, in: run) + "/filler"
+        try await run.cluster.withFiles { files throws(FileError) in try files.remove(path) }
+        return true
+    }
+}
+
+extension MachineScenario.Fault {
+    static func powerCut(nodeCount: Int) -> Self {
+        Self(summary: "power cut", nodeCount: nodeCount) { run, nodes throws(ProcessClusterError) in
+            var disks: [String] = []
+            for node in nodes { disks.append(try await LoopDisk.path(of: node, in: run)) }
+            // A node must not see its disk fail, but must keep it mounted until it is shut down.
+            for node in nodes { try await run.cluster.pause(node) }
+            try await run.cluster.execute(run.cluster.plan.directory + "/cut-power", disks)
+            try await run.cluster.kill(nodes)
+            if nodes.count <= 2 { try await run.awaitWrites() }
+            try await run.start(nodes)
+            try await run.cluster.awaitReady(nodes)
+            for node in nodes {
+                let path = try await LoopDisk.path(of: node, in: run) + "/canary"
+                let text = try await run.cluster.text(of: path)
+                guard text == "synced" else { throw .expected("only synced bytes, not '\(text)'") }
+            }
+            return "a file on each disk kept its synced bytes, and lost the others"
+        }
+    }
+
+    /// Leaves less than `--low-space-mib`, even without the ballast. No node may exit.
+    static func lowSpace(nodeCount: Int) -> Self {
+        Self(summary: "32 MiB of free space", nodeCount: nodeCount) {
+            run, nodes throws(ProcessClusterError) in
+            try await LoopDisk.fill(nodes, leftBytes: 32 << 20, in: run)
+            try await run.expect("the nodes to report full disks") {
+                await run.cluster.statuses(of: nodes).allSatisfy { $0?.disk?.isFull == true }
+            }
+            try await run.cluster.wait(for: Self.span)
+            if nodes.count <= 2 { try await run.awaitWrites() } else { try await run.expect507() }
+            try await run.cluster.checkAllRunning()
+            for node in nodes { _ = try await LoopDisk.free(node, in: run) }
+            return "status showed it, and writes " + (nodes.count <= 2 ? "continued" : "got 507")
+        }
+    }
+
+    /// Takes all free space at once. A node either notices in time, or exits with status 72.
+    static func noSpace(nodeCount: Int) -> Self {
+        Self(summary: "no free space", nodeCount: nodeCount) {
+            run, nodes throws(ProcessClusterError) in
+            try await LoopDisk.fill(nodes, leftBytes: 0, in: run)
+            try await run.cluster.wait(for: Self.span)
+            if nodes.count <= 2 { try await run.awaitWrites() }
+            try await run.expect("the nodes to report full disks, or to exit") {
+                await run.cluster.statuses(of: nodes).allSatisfy {
+                    $0 == nil || $0?.disk?.isFull == true
+                }
+            }
+            var exits = 0
+            for node in nodes where try await !LoopDisk.free(node, in: run) {
+                try await run.expectExit(of: node, status: 72, saying: "free some disk space")
+                try await run.start([node])
+                exits += 1
+            }
+            return "\(nodes.count - exits) reported it, and \(exits) exited with status 72"
+        }
+    }
+}
+
+extension MachineRun {
+    fileprivate func expect507() async throws(ProcessClusterError) {
+        let object = RemotePath(bucket: ChaosWorkload.bucketName(0), key: "refused")
+        var limits = EdgeAttempts.Limits()
+        limits.maxRounds = 1
+        do throws(FileClientError) {
+            try await self.cluster.client(attempts: limits).objects.put(bytes: [1], as: object)
+        } catch {
+            if case .refused(let refusal, _) = error, refusal.status == 507 { return }
+            if case .retriesExhausted(_, _, _, let refusal?, _) = error, refusal.status == 507 {
+                return
+            }
+            throw .expected("status 507, not: \(error)")
+        }
+        throw .expected("full disks to refuse a write")
+    }
+}

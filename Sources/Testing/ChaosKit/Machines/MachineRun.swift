@@ -1,0 +1,169 @@
+import FileClient
+import Health
+import IORuntime
+import Primitives
+
+/// One run of a `MachineScenario`, and the steps that its faults share.
+///
+/// The `ChaosWorkload` runs throughout. After each fault, the cluster must become healthy and every
+/// bucket must accept writes. At the end two nodes are killed, so that a copy that was never
+/// repaired is missed, and every object is read back.
+package struct MachineRun: Sendable {
+    private static let warmUp: Duration = .seconds(3)
+    private static let stepTimeout: Duration = .seconds(120)
+    private static let pollInterval: Duration = .milliseconds(200)
+
+    let cluster: ProcessCluster
+    let seed: UInt64
+    let report: @Sendable (String) -> Void
+    private let history: ChaosHistory
+
+    /// - Parameter report: Called with each line of progress.
+    package init(
+        on cluster: ProcessCluster, seed: UInt64, report: @escaping @Sendable (String) -> Void
+    ) {
+        self.cluster = cluster
+        self.seed = seed
+        self.report = report
+        self.history = ChaosHistory(bucketCount: ChaosWorkload.bucketCount, on: cluster.loop)
+    }
+
+    /// Runs a scenario on a cluster whose plan it has configured. The caller must be on the
+    /// cluster's loop.
+    ///
+    /// - Throws: `ChaosError` if a fault didn't strike, or the cluster didn't react as documented.
+    package func run(_ scenario: MachineScenario) async throws(ChaosError) -> ChaosReport {
+        do throws(ProcessClusterError) {
+            try await scenario.mechanism?.install(in: self.cluster)
+        } catch { throw .cluster(error) }
+        let (loop, history) = (self.cluster.loop, self.history)
+        let workload = ChaosWorkload(self.cluster, history, seed: self.seed)
+        var generator = SeededGenerator(seed: self.seed)
+        var order = self.cluster.nodes.shuffled(using: &generator)
+        let began = loop.now
+        try await self.cluster.run(
+            preparing: { () throws(FileClientError) in
+                try await ChaosWorkload.createBuckets(in: self.cluster)
+            },
+            under: { await workload.run() }, endedBy: { await history.end() }
+        ) { () throws(ProcessClusterError) in
+            for fault in scenario.faults {
+                try await self.cluster.wait(for: Self.warmUp)
+                try await self.inject(fault, into: order.prefix(fault.nodeCount).sorted())
+                order.append(order.removeFirst())
+            }
+        }
+        let ended = loop.now
+        do throws(ProcessClusterError) {
+            try await self.awaitHealth()
+            try await self.cluster.kill(Array(order.prefix(2)))
+        } catch { throw .cluster(error) }
+        self.report("reading everything back, with two nodes down")
+        await workload.readEverything(through: Array(order.dropFirst(2)))
+        return await ChaosReport(
+            history, seed: self.seed, span: ended - began, checkSpan: loop.now - ended)
+    }
+
+    private func inject(
+        _ fault: MachineScenario.Fault, into nodes: [NodeID]
+    ) async throws(ProcessClusterError) {
+        let began = self.cluster.loop.now
+        let names = nodes.map(\.description).joined(separator: ", ")
+        let summary = "node\(nodes.count > 1 ? "s" : "") \(names): \(fault.summary)"
+        self.report(summary)
+        let proof = try await fault.inject(self, nodes)
+        self.cluster.timeline.fault(summary, since: began)
+        self.report("  \(proof)")
+        try await self.awaitHealth()
+        try await self.awaitWrites()
+    }
+
+    // MARK: - Waiting
+
+    /// Polls until a condition holds.
+    ///
+    /// - Throws: `.expected(goal)` after the timeout.
+    func expect(
+        _ goal: String, within timeout: Duration = Self.stepTimeout,
+        _ condition: () async throws(ProcessClusterError) -> Bool
+    ) async throws(ProcessClusterError) {
+        let isMet = try await self.cluster.wait(
+            within: timeout, pollingEvery: Self.pollInterval, until: condition)
+        guard !isMet else { return }
+        let problems = await self.cluster.status()?.problems ?? []
+        throw .expected("\(goal) within \(timeout); failing health checks: \(problems)")
+    }
+
+    /// Waits until every bucket has acknowledged a new write.
+    func awaitWrites() async throws(ProcessClusterError) {
+        let began = self.cluster.loop.now
+        try await self.expect("a write in every bucket", within: KillNodes.recoveryTimeout) {
+            await self.history.hasWrittenEverywhere(since: began)
+        }
+    }
+
+    /// Waits until all nodes are ready and vote, and no health check fails.
+    func awaitHealth() async throws(ProcessClusterError) {
+        let count = self.cluster.nodes.count
+        try await self.expect("a healthy cluster") { () throws(ProcessClusterError) in
+            try await self.cluster.checkAllRunning()
+            guard let status = await self.cluster.status() else { return false }
+            return !status.isDegraded && status.reports.count(where: \.ready) == count
+                && status.groups.allSatisfy { $0.voters.count == count }
+        }
+    }
+
+    // MARK: - Nodes
+
+    func status(of node: NodeID) async -> NodeReport? {
+        await self.cluster.statuses(of: [node])[0]
+    }
+
+    func log(of node: NodeID) async throws(ProcessClusterError) -> String {
+        try await self.cluster.text(of: self.cluster.directory(of: node) + "/log")
+    }
+
+    /// Starts nodes on their ports, without waiting for them.
+    func start(_ nodes: [NodeID], _ arguments: [String] = []) async throws(ProcessClusterError) {
+        for node in nodes {
+            let listeners = self.cluster.listenerArguments(of: node)
+            try await self.cluster.start(node, arguments: listeners + arguments)
+        }
+    }
+
+    /// Waits for a node to exit with a status, and with a message that contains `text`.
+    func expectExit(
+        of node: NodeID, status: Int32, saying text: String
+    ) async throws(ProcessClusterError) {
+        let found = try await self.cluster.awaitExit(node, within: Self.stepTimeout)
+        let log = await self.cluster.logTail(of: node)
+        guard found == .exited(status), log.contains(text) else {
+            throw .exited(node, found, log: log)
+        }
+    }
+
+    /// Runs an operator's command.
+    @discardableResult
+    func holdfast(
+        _ words: [String], status: Int32 = 0
+    ) async throws(ProcessClusterError) -> String {
+        let plan = self.cluster.plan
+        return try await self.cluster.execute(
+            plan.program, words + ["--dir", plan.directory], status: status)
+    }
+
+    /// Waits for a node to refuse to start, and follows the steps in its message. The new node has
+    /// another ID, but keeps the directory and the ports, so `ProcessCluster` knows it as `node`.
+    func replace(_ node: NodeID) async throws(ProcessClusterError) {
+        try await self.expectExit(of: node, status: 1, saying: "holdfast node remove")
+        try await self.awaitWrites()
+        try await self.holdfast(["node", "remove", "\(node)", "--lost"])
+        let directory = self.cluster.directory(of: node)
+        try await self.cluster.withFiles { files throws(FileError) in
+            for name in ["data", "identity"] { try files.removeTree("\(directory)/\(name)") }
+        }
+        let words = try await self.holdfast(["node", "add"]).split(whereSeparator: \.isWhitespace)
+        let token = words.drop { $0 != "--join" }.prefix(2).map(String.init)
+        try await self.start([node], token)
+    }
+}

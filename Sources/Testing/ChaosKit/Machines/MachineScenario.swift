@@ -1,0 +1,88 @@
+import Primitives
+
+/// A sequence of faults of disks, power or clocks, which `MachineRun` injects under load.
+package struct MachineScenario: Sendable {
+    /// One fault. The seed chooses its nodes, and no node comes first twice.
+    struct Fault: Sendable {
+        /// Injects the fault, checks the reaction, and ends the fault. Returns the proof that it
+        /// struck, and throws if there is none.
+        typealias Injection =
+            @Sendable (MachineRun, [NodeID]) async throws(ProcessClusterError) -> String
+
+        let summary: String
+        var nodeCount = 1
+        let inject: Injection
+    }
+
+    package let name: String
+    package let summary: String
+    var mechanism: (any FaultMechanism.Type)?
+    let faults: [Fault]
+
+    package static let all: [Self] = [
+        Self(
+            name: "power-cut", summary: "one or two nodes lose power, and their unsynced writes",
+            mechanism: LoopDisk.self, faults: [1, 1, 2, 1, 2].map(Fault.powerCut)),
+        Self(
+            name: "power-cut-all", summary: "all nodes lose power at once",
+            mechanism: LoopDisk.self, faults: [5, 5, 5, 5, 5].map(Fault.powerCut)),
+        Self(
+            name: "full-disk", summary: "one disk or all disks fill up", mechanism: LoopDisk.self,
+            faults: [
+                .lowSpace(nodeCount: 1), .noSpace(nodeCount: 1), .lowSpace(nodeCount: 5),
+                .noSpace(nodeCount: 5),
+            ]),
+        Self(
+            name: "failing-fsync", summary: "a sync of a Raft log or a segment fails",
+            mechanism: FaultLibrary.self,
+            faults: [.failedLogSync, .failedSegmentSync, .failedLogSync, .failedSegmentSync]),
+        Self(
+            name: "slow-fsync", summary: "syncs take up to three seconds",
+            mechanism: FaultLibrary.self,
+            faults: [
+                .slowSyncs(milliseconds: 200, nodeCount: 1),
+                .slowSyncs(milliseconds: 3000, nodeCount: 1),
+                .slowSyncs(milliseconds: 1000, nodeCount: 2),
+                .slowSyncs(milliseconds: 100, nodeCount: 5),
+            ]),
+        Self(
+            name: "corrupt-segments", summary: "bits flip in the chunks of running nodes",
+            faults: [1, 2, 2].map(Fault.corruptSegments)),
+        Self(
+            name: "corrupt-logs", summary: "bits flip in the Raft logs of a stopped node",
+            faults: [.corruptLogTables, .corruptWriteAheadLog, .corruptLogTables]),
+        Self(
+            name: "corrupt-state", summary: "bits flip in the metadata of a stopped node",
+            faults: [.corruptState, .corruptState, .corruptState]),
+        Self(
+            name: "lost-directory", summary: "a node loses its chunks, or all its data",
+            faults: [.lostChunks, .lostData, .lostData]),
+        Self(
+            name: "clock-jumps", summary: "wall clocks jump by up to 400 days",
+            mechanism: FaultLibrary.self,
+            faults: [
+                .clockJump(seconds: 30, nodeCount: 1), .clockJump(seconds: -3600, nodeCount: 1),
+                .clockJump(seconds: 40 * 86_400, nodeCount: 2),
+                .clockJump(seconds: -400 * 86_400, nodeCount: 2),
+                .clockJump(seconds: 400 * 86_400, nodeCount: 1),
+            ]),
+    ]
+
+    package var needsRoot: Bool { self.mechanism is LoopDisk.Type }
+
+    /// Adds what this scenario needs to a cluster's plan, whose paths must be absolute.
+    package func configure(_ plan: inout ProcessCluster.Plan) { self.mechanism?.configure(&plan) }
+
+    /// Returns why this scenario cannot run here, or `nil` if it can.
+    package func reasonToSkip(on cluster: ProcessCluster) async -> String? {
+        guard self.needsRoot, await !LoopDisk.isAvailable(to: cluster) else { return nil }
+        return "this scenario needs root, to mount loop devices"
+    }
+}
+
+/// Something that nodes must be started with, so that faults can be injected later.
+protocol FaultMechanism: Sendable {
+    static func configure(_ plan: inout ProcessCluster.Plan)
+    /// Creates the mechanism's files in the cluster's directory, before any node starts.
+    static func install(in cluster: ProcessCluster) async throws(ProcessClusterError)
+}
