@@ -3,8 +3,8 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    /// A short run of `chaos/failover`. It doesn't check recovery times, because other tests share
-    /// the processors and the disk.
+    /// A short run of `chaos/run failover`. It doesn't check recovery times, because other tests
+    /// share the processors and the disk.
     @Test func `writes resume after a leader is killed or paused`()
         async throws
     {

@@ -5,8 +5,8 @@ import TestSupport
 import Testing
 
 extension ClusterTests {
-    /// A short run of `chaos/partitions`. It doesn't check times, because other tests share the
-    /// processors and the disk.
+    /// A short run of `chaos/run partitions`. It doesn't check times, because other tests share
+    /// the processors and the disk.
     @Test func `a cut-off edge refuses, and a cut link leaves histories linearizable`()
         async throws
     {

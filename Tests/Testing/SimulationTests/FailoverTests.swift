@@ -6,7 +6,7 @@ import Simulation
 import Synchronization
 import Testing
 
-/// Tests how long writes stall after a leader fails (P4), in virtual time. `chaos/failover`
+/// Tests how long writes stall after a leader fails (P4), in virtual time. `chaos/run failover`
 /// measures the same with real processes.
 struct FailoverTests {
     private enum Fault {
