@@ -1,0 +1,24 @@
+import Cryptography
+import Primitives
+
+/// The content of a file, identified by the files API's `content_hash`.
+struct FileContent: Hashable, CustomStringConvertible {
+    static let blockBytes = 4 << 20
+    static let empty = FileContent([])
+
+    /// The beginning of the hash, and the size in bytes.
+    let description: String
+    let sizeBytes: Int
+
+    init(hash: String, sizeBytes: Int) {
+        self.description = "\(hash.prefix(12))+\(sizeBytes)"
+        self.sizeBytes = sizeBytes
+    }
+
+    init(_ bytes: [UInt8]) {
+        let blocks = stride(from: 0, to: bytes.count, by: Self.blockBytes).flatMap {
+            SHA256.hash(Array(bytes[$0...].prefix(Self.blockBytes)))
+        }
+        self.init(hash: Hex.encode(SHA256.hash(blocks)), sizeBytes: bytes.count)
+    }
+}

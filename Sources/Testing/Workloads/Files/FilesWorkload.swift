@@ -1,0 +1,142 @@
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import Simulation
+
+/// Two users work in the same folder at once, through the files API and WebDAV. Every answer must
+/// be explained by one order of their requests in `FolderModel`. Other folders move between their
+/// drives (`FolderTransfer`).
+///
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
+final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
+    static let name = "files"
+    static let buckets = FileClients.names
+
+    private static let clientCount = 3
+    /// The longest pause between two bursts of requests, and between two transfers.
+    private static let maxPause: Duration = .seconds(2)
+    private static let maxTransferPause: Duration = .seconds(10)
+    /// How long the final reads may fail. An interrupted job is resumed within 25 seconds.
+    private static let verifyTimeout: Duration = .seconds(120)
+
+    private let clients: FileClients
+    /// What the clients do, repeated by weight. Each seed leaves some moves out.
+    private let moves: [SharedFolder.Move]
+    private let webDAVProbability: Double
+    private var folders: [SharedFolder] = []
+    private var transfers: [FolderTransfer] = []
+    /// The earliest and the latest time that a node's clock has shown.
+    private var clockRange: ClosedRange<Timestamp>?
+    private(set) var checkedOperations = 0
+
+    init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator) {
+        var random = random
+        self.moves =
+            [.write, .write, .createFolder, .read, .list]
+            + SharedFolder.Move.allCases.flatMap {
+                Array(repeating: $0, count: random.chance(0.25) ? 0 : 1 + random.below(3))
+            }
+        self.webDAVProbability = random.pick([0, 0.3, 0.3, 0.8]) ?? 0
+        self.clients = FileClients(cluster, random: random)
+    }
+
+    var violations: [String] { self.clients.violations }
+
+    func setUp() async throws { try await self.clients.signUp() }
+
+    func run(until end: Instant) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await self.edit(until: end) }
+            group.addTask { try await self.transfer(until: end) }
+            group.addTask { try await self.watchClocks(until: end) }
+            try await group.waitForAll()
+        }
+    }
+
+    /// Starts requests in bursts, since only those within milliseconds of each other race.
+    private func edit(until end: Instant) async throws {
+        let clients = self.clients
+        while clients.now < end {
+            try await clients.sleep(upTo: Self.maxPause)
+            if self.folders.last?.isRetired != false {
+                guard let (id, path) = await clients.createFolder("work", of: clients.owner) else {
+                    continue
+                }
+                self.folders.append(SharedFolder(id: id, path: path, clients))
+            }
+            let folder = self.folders[self.folders.count - 1]
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for _ in 0...clients.random.below(Self.clientCount) {
+                    group.addTask { try await self.work(in: folder, until: end) }
+                }
+                try await group.waitForAll()
+            }
+            await folder.perform(folder.treeRequest, as: clients.owner)
+        }
+    }
+
+    private func work(in folder: SharedFolder, until end: Instant) async throws {
+        let clients = self.clients
+        for _ in 0...clients.random.below(3) where !folder.isRetired && clients.now < end {
+            try await clients.sleep(upTo: .milliseconds(5))
+            let user = FolderUser(
+                clients.random.pick(clients.users) ?? clients.owner, in: folder,
+                usesWebDAV: clients.random.chance(self.webDAVProbability))
+            await user.make(clients.random.pick(self.moves) ?? .list)
+        }
+    }
+
+    private func transfer(until end: Instant) async throws {
+        while true {
+            try await self.clients.sleep(
+                upTo: min(Self.maxTransferPause, max(end - self.clients.now, .zero)))
+            guard self.clients.now + .seconds(3) < end else { return }
+            if let transfer = try await FolderTransfer(self.clients) {
+                self.transfers.append(transfer)
+            }
+        }
+    }
+
+    private func watchClocks(until end: Instant) async throws {
+        while self.clients.now < end {
+            self.readClocks()
+            try await self.clients.sleep(upTo: .milliseconds(200))
+        }
+    }
+
+    private func readClocks() {
+        for machine in self.clients.cluster.machines where machine.isRunning {
+            let time = machine.environment.wallClock
+            let range = self.clockRange ?? time...time
+            self.clockRange = min(range.lowerBound, time)...max(range.upperBound, time)
+        }
+    }
+
+    func probe(through machine: SimulatedNode) async -> Bool {
+        let (user, bytes) = (self.clients.owner, self.clients.content(sizeBytes: 5000))
+        let target = "/v1/content/\(user.name)/\(self.clients.name("probe"))"
+        guard await user.send("PUT", target, body: bytes, through: machine)?.isSuccess == true,
+            let read = await user.send("GET", target, through: machine), read.status < 500
+        else { return false }
+        if read.body != bytes { self.clients.fail("\(target) isn't what was just written") }
+        return true
+    }
+
+    func verify(through machines: [SimulatedNode]) async throws {
+        let end = self.clients.now + Self.verifyTimeout
+        func repeating(_ what: String, _ read: (SimulatedNode) async -> Bool) async throws {
+            while let machine = self.clients.random.pick(machines), await !read(machine) {
+                guard self.clients.now < end else { return self.clients.fail("\(what) never ends") }
+                try await self.clients.sleep(upTo: .seconds(4))
+            }
+        }
+        for folder in self.folders { try await repeating("reading \(folder.path)", folder.readAll) }
+        for transfer in self.transfers { try await repeating("a transfer", transfer.verify) }
+        self.readClocks()
+        let spread = self.clockRange.map { $0.upperBound - $0.lowerBound } ?? .zero
+        let locksMayExpire = spread >= .seconds(FolderUser.lockSeconds)
+        self.checkedOperations = self.folders.reduce(self.transfers.count) {
+            $0 + $1.check(locksMayExpire: locksMayExpire)
+        }
+    }
+}
