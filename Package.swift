@@ -256,7 +256,7 @@ let all: [Target] = [
         """
         CacheNode Catalog ChunkStore ClusterClient Consensus Cryptography EdgeNode FileClient
         HTTPSyntax HTTPTransport IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage
-        Placement Primitives SimulatedRuntime StoreNode Telemetry Wire
+        Placement Primitives Signing SimulatedRuntime StoreNode Telemetry Wire
         """),
     module(
         "Sources/Testing/Workloads",

@@ -295,7 +295,7 @@ final class CrashDriver: Sendable {
 
     /// Waits until the stores hold exactly the referenced chunks, and reports any difference.
     private func auditStores() async throws {
-        let audit = StoreAudit(cluster: self.cluster, bucket: self.client.bucket)
+        let audit = StoreAudit(cluster: self.cluster)
         let findings = try await audit.settle(self.cluster.machines, within: Self.timeout)
         for finding in findings.violations + findings.leftover { self.recordViolation(finding) }
     }

@@ -162,7 +162,7 @@ extension SimulatedClient {
     /// Reads an object with one S3 request. The value is `nil` if the object doesn't exist.
     package func s3Get(
         _ key: ObjectKey, through machine: SimulatedNode,
-        limitBytes: Int = Workload.maxBodyBytes
+        limitBytes: Int = ObjectWorkload.maxBodyBytes
     ) async -> Reply<[UInt8]?> {
         await self.requestEdge(of: machine) { client throws(FileClientError) in
             try await client.objects.bytes(of: self.path(key), limit: limitBytes)

@@ -6,6 +6,7 @@ import Node
 import Placement
 import Primitives
 import SimulatedRuntime
+import Synchronization
 
 /// Membership changes, as `holdfast node add`, `drain` and `remove` make them.
 extension SimulatedCluster {
@@ -46,6 +47,7 @@ extension SimulatedCluster {
         let (machine, identity) = try await self.register(
             .cache, zone: "branch", site: site, by: admin)
         let cache = SimulatedCache(machine, as: identity, in: self)
+        self.addedCaches.withLock { $0.append(cache) }
         cache.start()
         return cache
     }

@@ -31,20 +31,21 @@ extension SimulatedCluster {
         return false
     }
 
-    /// Repeatedly moves a bucket's slot to a random group, until `end`.
-    func moveSlot(
-        of bucket: BucketName, until end: Instant, _ seed: SeededGenerator
+    /// Repeatedly moves the slot of one of the buckets to a random group, until `end`.
+    func moveSlots(
+        of buckets: [BucketName], until end: Instant, _ seed: SeededGenerator
     ) async {
         var generator = seed
-        let slots = SlotRange(first: bucket.slot, last: bucket.slot)
         while self.simulator.now < end {
             let pause = generator.duration(in: .zero...(.seconds(3)))
             do { try await self.simulator.loop.sleep(for: pause) } catch { return }
-            guard let table = await self.groupTable() else { continue }
+            guard let bucket = generator.pick(buckets), let table = await self.groupTable() else {
+                continue
+            }
             let owner = table.group(owning: bucket.slot)
             let others = table.groups.map(\.id).filter { $0 != .system && $0 != owner }
             guard let group = generator.pick(others) else { return }
-            _ = await self.moveSlots(slots, to: group)
+            _ = await self.moveSlots(SlotRange(first: bucket.slot, last: bucket.slot), to: group)
         }
     }
 }

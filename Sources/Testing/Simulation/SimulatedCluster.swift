@@ -31,6 +31,7 @@ package final class SimulatedCluster: Sendable {
     package let settings: SimulatedClusterSettings
     package let credentials: SimulatedCredentials
     private let members: Mutex<[Member]>
+    let addedCaches = Mutex<[SimulatedCache]>([])
 
     /// A node and its machine.
     private struct Member: Sendable {
@@ -77,6 +78,9 @@ package final class SimulatedCluster: Sendable {
 
     /// The nodes' machines, ordered by node ID. Until one is lost, node n is at index n - 1.
     package var machines: [SimulatedNode] { self.members.withLock { $0.map(\.machine) } }
+
+    /// The cache nodes, in the order in which they were added.
+    package var caches: [SimulatedCache] { self.addedCaches.withLock { $0 } }
 
     /// The nodes' identities, in the order of `machines`.
     var identities: [NodeIdentity] { self.members.withLock { $0.map(\.identity) } }

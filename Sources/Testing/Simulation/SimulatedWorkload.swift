@@ -9,6 +9,9 @@ import SimulatedRuntime
 package protocol SimulatedWorkload: Sendable {
     /// The name in reports and on the command line.
     static var name: String { get }
+    /// The names of its users, teams and buckets. Only their slots are assigned to groups, and
+    /// moved. If there are none, all slots are assigned, which is slow.
+    static var buckets: [String] { get }
 
     /// - Parameters:
     ///   - span: How long `run` will last.
@@ -18,10 +21,11 @@ package protocol SimulatedWorkload: Sendable {
     /// Creates users and files, before any fault.
     func setUp() async throws
 
-    /// Works under faults. Returns soon after `end`.
+    /// Works under faults. Returns soon after `end`, on the simulator's clock.
     func run(until end: Instant) async throws
 
-    /// Writes and reads once through one edge, and returns whether both succeeded.
+    /// Writes and reads once through one edge, and returns whether both succeeded. `run` may not
+    /// have returned yet.
     func probe(through machine: SimulatedNode) async -> Bool
 
     /// Compares the cluster with the model, once `machines` have recovered. Others may stay down.
@@ -31,4 +35,8 @@ package protocol SimulatedWorkload: Sendable {
     var violations: [String] { get }
     /// The number of operations whose results were checked.
     var checkedOperations: Int { get }
+}
+
+extension SimulatedWorkload {
+    package static var buckets: [String] { [] }
 }

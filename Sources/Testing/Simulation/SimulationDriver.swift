@@ -1,21 +1,34 @@
 import Catalog
+import ClusterClient
 import IORuntime
 import MetaNode
 import Node
-import ObjectAccess
 import Primitives
+import Signing
 import SimulatedRuntime
 
-/// Drives the phases of a `SimulationRun`: setup, workload under faults, recovery, and final
-/// checks.
-struct SimulationDriver: Sendable {
-    let workload: Workload
+/// Drives the phases of a `SimulationRun`: setup, workloads under faults, service by a majority,
+/// and the final checks of the healed cluster.
+///
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
+final class SimulationDriver: @unchecked Sendable {
     let plan: SimulationPlan
+    private(set) var workloads: [any SimulatedWorkload] = []
+    private(set) var violations: [String] = []
+    /// The time from the healing of the majority until all its edges had served all workloads.
+    private(set) var recoveryTime = Duration.zero
     private let cluster: SimulatedCluster
     private let settings: SimulationSettings
+    /// The first machines, by their numbers in the plan.
+    private let machines: [SimulatedNode]
+    private var generator: SeededGenerator
 
     /// The mean time between two bit flips.
     private static let rotInterval: Duration = .seconds(2)
+    private static let retryPause: Duration = .milliseconds(250)
+
+    /// A failed check after which the run cannot continue.
+    private struct Failure: Error, CustomStringConvertible { let description: String }
 
     private var simulator: Simulator { self.cluster.simulator }
 
@@ -23,134 +36,257 @@ struct SimulationDriver: Sendable {
         self.cluster = cluster
         self.settings = settings
         self.plan = plan
-        guard let bucket = BucketName("simulated") else {
-            brokenInvariant("the bucket name is valid")
-        }
-        self.workload = Workload(
-            SimulatedClient(cluster, bucket: bucket), keyCount: settings.keyCount)
+        self.machines = cluster.machines
+        self.generator = plan.generator
     }
 
     func run() async {
         do {
-            guard await self.allJoin() else {
-                return self.workload.recordViolation("the cluster did not start")
-            }
-            guard await self.workload.client.ensureBucket(within: self.settings.recoveryTimeout)
-            else {
-                return self.workload.recordViolation("the bucket could not be created")
-            }
-            if self.plan.isVersioned { try await self.enableVersioning() }
-            var generator = self.plan.generator
-            await self.workload.fill(SeededGenerator(seed: generator.next()))
-            try await self.workUnderFaults(&generator)
-            guard await self.allJoin() else {
-                return self.workload.recordViolation("nodes did not rejoin: \(self.missing)")
-            }
-            guard await self.cluster.awaitSlotMoves(within: self.settings.recoveryTimeout) else {
-                return self.workload.recordViolation("a slot move did not finish")
-            }
-            guard await self.cluster.awaitVoterChanges(within: self.settings.recoveryTimeout) else {
-                return self.workload.recordViolation("the voters do not match the group table")
-            }
-            try await self.readBack()
-            try await self.auditStores()
+            try await self.setUp()
+            let injector = FaultInjector(
+                self.simulator, self.machines + self.cluster.caches.map(\.machine)
+            ) { self.start($0) }
+            injector.prepare(self.plan.rates)
+            try await self.workUnderFaults(injector)
+            for workload in self.workloads { try await workload.verify(through: self.majority) }
+            // An empty plan only heals.
+            try await injector.run(FaultPlan([]))
+            for machine in self.machines { self.simulator.network.setLoss(0, at: machine) }
+            try await self.checkHealedCluster()
         } catch {
-            self.workload.recordViolation("the scenario was aborted: \(error)")
+            self.record("the run was aborted: \(error)")
         }
-    }
-
-    private func enableVersioning() async throws {
-        let first = self.cluster.machines[0]
-        for _ in 0..<Self.readAttempts {
-            if case .success = await self.workload.client.enableVersioning(through: first) {
-                return
-            }
-            try await self.simulator.loop.sleep(for: .seconds(1))
-        }
-        self.workload.recordViolation("versioning could not be enabled")
-    }
-
-    private func workUnderFaults(_ generator: inout SeededGenerator) async throws {
-        let injector = FaultInjector(self.simulator, self.cluster.machines) {
-            self.cluster.start($0)
-        }
-        injector.prepare(self.plan.rates)
-        let loop = self.simulator.loop
-        let end = self.simulator.now + self.settings.span
-        var tasks: [SpawnedTask] = []
-        for _ in 0..<self.settings.clientCount {
-            let seed = SeededGenerator(seed: generator.next())
-            tasks.append(loop.spawn { await self.workload.run(until: end, seed) })
-        }
-        if let powerCut = self.plan.powerCut {
-            tasks.append(
-                loop.spawn {
-                    do {
-                        try await loop.sleep(for: powerCut)
-                        try await self.cutAllPower()
-                    } catch { return }
-                })
-        }
-        if let failingDisk = self.plan.failingDisk {
-            self.simulator.allowsTermination = true
-            tasks.append(
-                loop.spawn {
-                    do { try await loop.sleep(for: failingDisk.time) } catch { return }
-                    self.cluster.machines[failingDisk.machine].disk.failingSync = 0
-                })
-        }
-        if let rottingDisk = self.plan.rottingDisk {
-            let seed = SeededGenerator(seed: generator.next())
-            tasks.append(
-                loop.spawn {
-                    await self.rot(self.cluster.machines[rottingDisk].disk, until: end, seed)
-                })
-        }
-        if self.plan.movesSlots {
-            let (cluster, bucket) = (self.cluster, self.workload.client.bucket)
-            let seed = SeededGenerator(seed: generator.next())
-            tasks.append(loop.spawn { await cluster.moveSlot(of: bucket, until: end, seed) })
-        }
-        if self.plan.changesVoters {
-            let cluster = self.cluster
-            let seed = SeededGenerator(seed: generator.next())
-            tasks.append(loop.spawn { await cluster.changeVoters(until: end, seed) })
-        }
-        self.simulator.allowsTermination = self.simulator.allowsTermination || self.mayFillDisk
-        try await injector.run(self.plan.faults)
-        for task in tasks { await task.finished() }
-        self.simulator.network.conditions = .local
-        for machine in self.cluster.machines { machine.correctWallClock() }
         self.checkTerminations()
     }
 
+    private func record(_ violation: String) {
+        self.simulator.note("violation", violation)
+        self.violations.append(violation)
+    }
+
+    private func makeGenerator() -> SeededGenerator { SeededGenerator(seed: self.generator.next()) }
+
+    /// Starts the node in a machine's new process, unless the machine is lost.
+    private func start(_ machine: SimulatedNode) {
+        if let cache = self.cluster.caches.first(where: { $0.machine === machine }) {
+            cache.start()
+        } else {
+            self.cluster.start(machine)
+        }
+    }
+
+    /// Repeats `attempt` until it returns `true`. Fails with `failure` at the recovery timeout.
+    private func retry(
+        or failure: @autoclosure () -> String, _ attempt: () async -> Bool
+    ) async throws {
+        let end = self.simulator.now + self.settings.recoveryTimeout
+        while !(await attempt()) {
+            guard self.simulator.now < end else { throw Failure(description: failure()) }
+            try await self.simulator.loop.sleep(for: Self.retryPause)
+        }
+    }
+
+    private func setUp() async throws {
+        try await self.awaitNodes()
+        if self.plan.cacheCount > 0 {
+            let admin = self.cluster.makeOperator()
+            let site = CacheSite(url: "", networks: ["10.0.0.0/8"].compactMap { IPNetwork($0) })
+            for _ in 0..<self.plan.cacheCount {
+                _ = try await self.cluster.addCache(site, by: admin)
+            }
+            try await self.awaitNodes()
+        }
+        self.workloads = self.plan.workloads.map {
+            $0.init(self.cluster, span: self.settings.span, random: self.makeGenerator())
+        }
+        for workload in self.workloads { try await workload.setUp() }
+    }
+
+    /// Waits until all healthy nodes have joined, and all cache nodes are ready.
+    private func awaitNodes() async throws {
+        func missing() -> [String] {
+            let nodes = self.cluster.missing.filter(self.isHealthy).map { machine in
+                machine.name + (self.cluster.startError(on: machine).map { " (\($0))" } ?? "")
+            }
+            return nodes + self.cluster.caches.filter { !$0.isReady }.map(\.machine.name)
+        }
+        try await self.retry(or: "nodes did not join: \(missing())") { missing().isEmpty }
+    }
+}
+
+// MARK: - Faults
+
+extension SimulationDriver {
+    private func workUnderFaults(_ injector: FaultInjector) async throws {
+        let (plan, cluster, loop) = (self.plan, self.cluster, self.simulator.loop)
+        let end = self.simulator.now + self.settings.span
+        // `checkTerminations` judges them.
+        self.simulator.allowsTermination = true
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for workload in self.workloads { group.addTask { try await workload.run(until: end) } }
+            if let time = plan.powerCut {
+                group.addTask { try await self.cutAllPower(after: time) }
+            }
+            if let (machine, time) = plan.failingDisk {
+                group.addTask {
+                    try await loop.sleep(for: time)
+                    self.machines[machine].disk.failingSync = 0
+                }
+            }
+            if let (machine, time) = plan.lostDisk {
+                group.addTask { try await self.lose(self.machines[machine], after: time) }
+            }
+            if let machine = plan.rottingDisk {
+                group.addTask { try await self.rot(self.machines[machine].disk, until: end) }
+            }
+            let (slotSeed, voterSeed) = (self.makeGenerator(), self.makeGenerator())
+            if plan.movesSlots {
+                group.addTask { await cluster.moveSlots(of: plan.buckets, until: end, slotSeed) }
+            }
+            if plan.changesVoters {
+                group.addTask { await cluster.changeVoters(until: end, voterSeed) }
+            }
+            try await injector.run(plan.faults)
+            if self.simulator.now < end { try await loop.sleep(for: end - self.simulator.now) }
+            try await self.checkLiveness()
+            try await group.waitForAll()
+        }
+    }
+
+    /// Cuts the power of all machines at once, and restarts them.
+    private func cutAllPower(after delay: Duration) async throws {
+        try await self.simulator.loop.sleep(for: delay)
+        let machines = self.cluster.machines + self.cluster.caches.map(\.machine)
+        for machine in machines { machine.powerCut() }
+        try await self.simulator.loop.sleep(for: .milliseconds(500))
+        for machine in machines where !machine.isRunning {
+            machine.restart()
+            self.start(machine)
+        }
+    }
+
+    /// Destroys a machine and its disk, and replaces it as an operator would.
+    private func lose(_ machine: SimulatedNode, after delay: Duration) async throws {
+        try await self.simulator.loop.sleep(for: delay)
+        let node = self.cluster.nodeID(of: machine)
+        self.cluster.lose(machine)
+        machine.loseDisk()
+        // Then there is a spare, and `changeVoters` removes the node.
+        if self.plan.changesVoters { return }
+        let admin = self.cluster.makeOperator()
+        let zone = self.generator.pick(self.plan.cluster.zones) ?? "a"
+        var reason = ""
+        func succeeds(_ command: () async throws -> Void) async -> Bool {
+            do { try await command() } catch {
+                reason = "\(error)"
+                return false
+            }
+            return true
+        }
+        try await self.retry(or: "no node could be added: \(reason)") {
+            await succeeds { try await self.cluster.addNode(zone: zone, by: admin) }
+        }
+        try await self.retry(or: "\(machine.name) could not be removed: \(reason)") {
+            await succeeds { try await self.cluster.remove(node, isLost: true, by: admin) }
+        }
+    }
+
     /// Flips random bits in segment files until `end`.
-    private func rot(_ disk: SimulatedDisk, until end: Instant, _ seed: SeededGenerator) async {
-        var generator = seed
-        let loop = self.simulator.loop
-        while loop.now < end {
-            let pause = generator.duration(in: .zero...(Self.rotInterval + Self.rotInterval))
-            do { try await loop.sleep(for: pause) } catch { return }
+    private func rot(_ disk: SimulatedDisk, until end: Instant) async throws {
+        while self.simulator.now < end {
+            let pause = self.generator.duration(in: .zero...(Self.rotInterval * 2))
+            try await self.simulator.loop.sleep(for: pause)
             let segments = disk.filePaths.filter { $0.hasByteSuffix(".segment") }
-            guard let path = generator.pick(segments), let offset = disk.flipRandomBit(in: path)
+            guard let path = self.generator.pick(segments),
+                let offset = disk.flipRandomBit(in: path)
             else { continue }
             self.simulator.note("faults", "flipped a bit at offset \(offset) of \(path)")
         }
     }
+}
 
-    /// Whether the plan fills any disk.
-    private var mayFillDisk: Bool {
-        self.plan.faults.events.contains { $0.fault.fillsDisk(of: nil) }
+// MARK: - Checks
+
+extension SimulationDriver {
+    /// Returns whether a machine's disk hasn't failed. The checks apply only to such machines.
+    private func isHealthy(_ machine: SimulatedNode) -> Bool {
+        machine.index != self.plan.lostDisk?.machine
+            && !machine.terminations.contains { $0.status == MetaSettings.logFailureStatus }
+    }
+
+    /// The first machines that are healthy and have no permanent fault.
+    private var majority: [SimulatedNode] {
+        self.machines.filter { machine in
+            self.isHealthy(machine)
+                && !self.plan.permanentFaults.contains { $0.machine == machine.index }
+        }
+    }
+
+    /// Injects the permanent faults, and checks that each edge of the majority serves each workload
+    /// in time.
+    private func checkLiveness() async throws {
+        self.simulator.network.conditions = .local
+        for machine in self.cluster.machines + self.cluster.caches.map(\.machine) {
+            machine.correctWallClock()
+        }
+        for (machine, fault) in self.plan.permanentFaults {
+            let majority = self.majority.shuffled(using: &self.generator)
+            fault.inject(at: self.machines[machine], outside: majority, in: self.simulator)
+        }
+        let start = self.simulator.now
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for workload in self.workloads {
+                group.addTask { try await self.probe(workload, since: start) }
+            }
+            try await group.waitForAll()
+        }
+        self.recoveryTime = self.simulator.now - start
+    }
+
+    private func probe(_ workload: any SimulatedWorkload, since start: Instant) async throws {
+        let bound = SimulationSettings.livenessBound
+        for machine in self.majority {
+            let what = "\(machine.name) did not serve \(type(of: workload).name) within \(bound)"
+            try await self.retry(or: "\(what), nor later") {
+                if !self.isHealthy(machine) { return true }
+                return await workload.probe(through: machine)
+            }
+            let time = self.simulator.now - start
+            if time > bound { return self.record("\(what), but after \(time)") }
+        }
+    }
+
+    private func checkHealedCluster() async throws {
+        let timeout = self.settings.recoveryTimeout
+        // Nothing supervises a cache node that failed to start.
+        for cache in self.cluster.caches where cache.process == nil {
+            cache.machine.crash()
+            cache.machine.restart()
+            cache.start()
+        }
+        try await self.awaitNodes()
+        guard await self.cluster.awaitSlotMoves(within: timeout) else {
+            return self.record("a slot move did not finish")
+        }
+        guard await self.cluster.awaitVoterChanges(within: timeout) else {
+            return self.record("the voters do not match the group table")
+        }
+        // A flipped bit can remove a record from its store's index.
+        let stores = self.cluster.machines.filter {
+            self.isHealthy($0) && $0.index != self.plan.rottingDisk
+        }
+        let findings = try await StoreAudit(cluster: self.cluster).settle(stores, within: timeout)
+        for finding in findings.violations { self.record(finding) }
+        // Data stamped by a clock that was ahead stays within its grace period until that time.
+        guard !self.plan.faults.events.contains(where: \.fault.setsClock) else { return }
+        for finding in findings.leftover { self.record(finding) }
     }
 
     /// Checks that a node exited only if its disk failed or was full, and with the matching status.
     private func checkTerminations() {
-        for machine in self.cluster.machines {
-            for termination in machine.terminations where !self.isExpectedExit(machine, termination)
-            {
-                self.workload.recordViolation(
-                    "\(machine.name) exited with status \(termination.status): "
-                        + termination.reason)
+        for machine in self.simulator.nodes {
+            for exit in machine.terminations where !self.isExpectedExit(machine, exit) {
+                self.record("\(machine.name) exited with status \(exit.status): \(exit.reason)")
             }
         }
     }
@@ -165,78 +301,4 @@ struct SimulationDriver: Sendable {
         default: false
         }
     }
-
-    /// The machines whose disks have not failed. The final checks apply only to them.
-    private var healthy: [SimulatedNode] {
-        self.cluster.machines.filter { machine in
-            !machine.terminations.contains { $0.status == MetaSettings.logFailureStatus }
-        }
-    }
-
-    /// Cuts the power of all machines at once, and restarts them.
-    func cutAllPower() async throws {
-        for machine in self.cluster.machines { machine.powerCut() }
-        try await self.simulator.loop.sleep(for: .milliseconds(500))
-        for machine in self.cluster.machines where !machine.isRunning {
-            self.cluster.restart(machine)
-        }
-    }
-
-    /// Waits until all healthy nodes have joined. Returns `false` on a timeout.
-    private func allJoin() async -> Bool {
-        await self.cluster.awaitJoin(self.healthy, within: self.settings.recoveryTimeout)
-    }
-
-    private var missing: [String] {
-        let healthy = self.healthy.map(\.index)
-        return self.cluster.missing.filter { healthy.contains($0.index) }.map { machine in
-            let error = self.cluster.startError(on: machine)
-            return machine.name + (error.map { " (\($0))" } ?? "")
-        }
-    }
-
-    /// Compares the chunks on healthy stores with those that objects reference.
-    private func auditStores() async throws {
-        let audit = StoreAudit(cluster: self.cluster, bucket: self.workload.client.bucket)
-        // A flipped bit can remove a record from its store's index.
-        let stores = self.healthy.filter { $0.index != self.plan.rottingDisk }
-        let findings = try await audit.settle(stores, within: self.settings.recoveryTimeout)
-        for finding in findings.violations { self.workload.recordViolation(finding) }
-        // Data stamped by a clock that was ahead stays within its grace period until that time.
-        guard !self.plan.faults.events.contains(where: \.fault.setsClock) else { return }
-        for finding in findings.leftover { self.workload.recordViolation(finding) }
-    }
-
-    /// Reads every object through every healthy node. An object that is unreadable now is lost.
-    private func readBack() async throws {
-        for key in self.workload.keys {
-            for machine in self.healthy {
-                var failure: String?
-                for _ in 0..<Self.readAttempts {
-                    failure = await self.workload.get(key, through: machine)
-                    if failure == nil {
-                        failure = await self.workload.s3Get(key, through: machine)
-                    }
-                    if failure == nil { break }
-                    try await self.simulator.loop.sleep(for: .seconds(1))
-                }
-                if let failure {
-                    self.workload.recordViolation("\(key) through \(machine.name): \(failure)")
-                }
-            }
-        }
-        for machine in self.healthy { await self.workload.checkListing(through: machine) }
-        for version in self.workload.sampledVersions {
-            var failure: String?
-            for attempt in 0..<Self.readAttempts {
-                let machine = self.healthy[attempt % self.healthy.count]
-                failure = await self.workload.failure(reading: version, through: machine)
-                if failure == nil { break }
-                try await self.simulator.loop.sleep(for: .seconds(1))
-            }
-            if let failure { self.workload.recordViolation(failure) }
-        }
-    }
-
-    private static let readAttempts = 5
 }

@@ -1,61 +1,135 @@
+import Catalog
+import MetaNode
+import ObjectAccess
 import Primitives
 import SimulatedRuntime
 
-/// The configuration and faults that a seed determines. It is a value, so tests can inspect what
-/// seeds cover without running them.
+/// The cluster, the workloads and the faults that a seed determines. It is a value, so tests can
+/// inspect what seeds cover without running them.
 package struct SimulationPlan: Sendable {
-    /// The configured number of nodes, plus a spare if `changesVoters` is set.
-    package let machineCount: Int
+    /// Its `nodeCount` includes a spare if `changesVoters` is set.
+    package private(set) var cluster = SimulatedClusterSettings()
+    package let cacheCount: Int
+    /// At least one of the settings' workloads.
+    package let workloads: [any SimulatedWorkload.Type]
     package let rates: FaultRates
+    /// The faults that heal. Cache nodes are numbered after the cluster's machines.
     package let faults: FaultPlan
     /// The time at which all machines lose power, if they do.
     package let powerCut: Duration?
+    /// Whether the workloads' buckets move between groups during the run.
+    package let movesSlots: Bool
+
+    // Each of the following can cost a voter or a copy. Together they stay within what the cluster
+    // tolerates (P1).
+
+    /// Whether nodes are drained, added and removed during the run.
+    package private(set) var changesVoters = false
     /// The machine whose disk fails a sync, and when. Its node counts as permanently lost, because
     /// the disk's contents are then unknown.
-    package let failingDisk: (machine: Int, time: Duration)?
-    /// The machine whose segments suffer bit rot. There is at most one, because a second could
-    /// corrupt the last good copy before it is repaired.
-    package let rottingDisk: Int?
-    /// Whether the bucket moves between groups during the run.
-    package let movesSlots: Bool
-    /// Whether nodes are drained, added and removed during the run.
-    package let changesVoters: Bool
-    /// Whether logs retain so few entries that a returning node needs a snapshot.
-    package let hasShortLogs: Bool
-    /// Whether the bucket has versioning enabled.
-    package let isVersioned: Bool
+    package private(set) var failingDisk: (machine: Int, time: Duration)?
+    /// The machine that is lost with its disk, and when.
+    package private(set) var lostDisk: (machine: Int, time: Duration)?
+    /// The machine whose segments suffer bit rot.
+    package private(set) var rottingDisk: Int?
+    /// The faults that begin when the others heal, and under which the rest must serve.
+    package private(set) var permanentFaults: [(machine: Int, fault: PermanentFault)] = []
+
     /// The generator for choices made during the run.
-    let generator: SeededGenerator
+    private(set) var generator: SeededGenerator
 
     package init(_ settings: SimulationSettings, seed: UInt64) {
         var generator = SeededGenerator(seed: StableHash.mix(seed))
-        // These come first, because the faults depend on the number of machines.
+        let drawnCount = generator.pick([1, 3, 3, 3, 5, 5, 5, 5, 5, 7]) ?? 5
+        let nodeCount = settings.nodeCount ?? drawnCount
+        self.cacheCount = generator.pick([0, 0, 1, 2]) ?? 0
+        let certain = generator.below(settings.workloads.count)
+        self.workloads = settings.workloads.enumerated()
+            .filter { generator.chance(0.3) || $0.offset == certain }.map(\.element)
         self.movesSlots = generator.chance(0.5)
-        self.changesVoters = settings.nodeCount > 1 && generator.chance(0.5)
-        self.machineCount = settings.nodeCount + (self.changesVoters ? 1 : 0)
+        self.powerCut =
+            generator.chance(0.5) ? generator.duration(in: .zero...(settings.span * 0.9)) : nil
         var rates = FaultRates.swarm(&generator)
         // A failed sync is permanent, unlike the other faults, so it is planned separately.
         rates[.failedSync] = nil
         self.rates = rates
-        // The number of failures that the quorums and the chunks' copies tolerate.
-        let survivable = (settings.nodeCount - 1) / 2
-        let hasFailingDisk = survivable > 0 && generator.chance(0.25)
-        self.failingDisk =
-            hasFailingDisk
-            ? (
-                generator.below(self.machineCount),
-                generator.duration(in: .zero...(settings.span / 2))
-            ) : nil
+
+        // There are at most five voters, and three copies of a chunk.
+        let tolerance = min((nodeCount - 1) / 2, 2)
+        let losses = (0..<tolerance).compactMap { _ in generator.pick(Loss.choices) }
+        self.changesVoters = losses.contains(.extraNode)
+        self.cluster.nodeCount = nodeCount + (self.changesVoters ? 1 : 0)
+        let goneCount = losses.count { $0 == .failingDisk || $0 == .lostDisk }
+        let drawn = FaultPlan(
+            rates, nodeCount: self.cluster.nodeCount + self.cacheCount, span: settings.span,
+            maxDown: max(1, tolerance - goneCount), &generator)
+        // The last faults heal together, so that recovery starts from the worst state.
         self.faults = FaultPlan(
-            rates, nodeCount: self.machineCount, span: settings.span,
-            maxDown: survivable - (hasFailingDisk ? 1 : 0), &generator)
-        self.powerCut =
-            generator.chance(0.5) ? generator.duration(in: .zero...settings.span) : nil
-        // With fewer nodes, a write can be acknowledged with fewer than three copies.
-        let canRot = settings.nodeCount >= 5 && generator.chance(0.5)
-        self.rottingDisk = canRot ? generator.below(self.machineCount) : nil
-        self.hasShortLogs = generator.chance(0.5)
-        self.isVersioned = generator.chance(0.25)
+            drawn.events.filter { $0.start < settings.span }.map {
+                .init(
+                    start: $0.start, length: min($0.length, settings.span - $0.start),
+                    fault: $0.fault)
+            })
         self.generator = generator
+        self.assign(losses, span: settings.span)
+        self.chooseSettings()
+    }
+
+    /// The names of the workloads' users, teams and buckets.
+    var buckets: [BucketName] { self.workloads.flatMap { $0.buckets }.compactMap(BucketName.init) }
+
+    /// A use for one of the failures that a cluster tolerates.
+    private enum Loss {
+        case nothing, extraNode, failingDisk, lostDisk, rottingDisk, permanentFault
+
+        static let choices: [Loss] = [
+            .nothing, .extraNode, .extraNode, .failingDisk, .lostDisk, .rottingDisk,
+            .permanentFault, .permanentFault, .permanentFault,
+        ]
+    }
+
+    private mutating func assign(_ losses: [Loss], span: Duration) {
+        let machines = (0..<self.cluster.nodeCount).shuffled(using: &self.generator)
+        for (loss, machine) in zip(losses, machines) {
+            let time = self.generator.duration(in: .zero...(span / 2))
+            switch loss {
+            case .nothing, .extraNode: break
+            case .failingDisk: self.failingDisk = (machine, time)
+            case .lostDisk: self.lostDisk = (machine, time)
+            // With fewer nodes, a write can be acknowledged with fewer than three copies.
+            case .rottingDisk: if self.cluster.nodeCount >= 5 { self.rottingDisk = machine }
+            case .permanentFault:
+                let fault = self.generator.pick(PermanentFault.allCases) ?? .killed
+                self.permanentFaults.append((machine, fault))
+            }
+        }
+    }
+
+    /// Replaces about half of the nodes' sizes and limits with other values, mostly extreme ones.
+    private mutating func chooseSettings() {
+        var (cluster, generator) = (self.cluster, self.generator)
+        func vary<Value>(_ value: inout Value, _ others: Value...) {
+            if generator.chance(0.5), let other = generator.pick(others) { value = other }
+        }
+        cluster.hasSpareVoters = self.changesVoters
+        cluster.buckets = self.buckets
+        cluster.hasAllSlots = self.workloads.contains { $0.buckets.isEmpty }
+        vary(&cluster.zones, ["a"], ["a", "b", "c"], ["a", "a", "a", "b"])
+        vary(&cluster.access.inlineBytes, 256, 8 << 10)
+        vary(&cluster.access.chunkBytes, 64 << 10, 1 << 20)
+        vary(&cluster.access.chunksInFlight, 1, 3)
+        vary(&cluster.access.isCompressing, false)
+        vary(&cluster.access.cacheBytes, 256 << 10, 32 << 20)
+        vary(&cluster.access.headCacheBytes, 4 << 10)
+        vary(&cluster.log.flushBytes, 4 << 10, 8 << 20)
+        vary(&cluster.log.entriesKept, 1, 64)
+        vary(&cluster.log.entriesKeptForSlow, 32)
+        vary(&cluster.log.snapshots.pieceBytes, 32 << 10)
+        vary(&cluster.log.cachedBytes, 1 << 20)
+        vary(&cluster.log.invalidationsKept, 4)
+        vary(&cluster.segmentBytes, 8 << 20)
+        vary(&cluster.placement.rowsPerStep, 8)
+        vary(&cluster.placement.chunksPerCommand, 4)
+        (self.cluster, self.generator) = (cluster, generator)
     }
 }

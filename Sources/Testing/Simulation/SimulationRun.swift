@@ -3,7 +3,6 @@ import ChunkStore
 import ClusterClient
 import Consensus
 import IORuntime
-import Linearizability
 import MetaNode
 import Node
 import ObjectAccess
@@ -14,11 +13,16 @@ import Telemetry
 
 /// The parameters of a `SimulationRun`.
 package struct SimulationSettings: Sendable {
-    package var nodeCount = 5
-    /// The duration of the workload and the faults, in virtual time.
-    package var span: Duration = .seconds(60)
-    package var clientCount = 6
-    package var keyCount = 8
+    /// How soon after the last transient fault every edge of a connected majority must have served
+    /// every workload.
+    package static let livenessBound: Duration = .seconds(60)
+
+    /// The number of nodes, or `nil` to let the seed choose.
+    package var nodeCount: Int?
+    /// The duration of the workloads and the faults, in virtual time.
+    package var span: Duration = .seconds(30)
+    /// The workloads from which the seed chooses. There must be at least one.
+    package var workloads: [any SimulatedWorkload.Type] = [ObjectWorkload.self]
     /// How long the cluster may take to recover after the last fault.
     package var recoveryTimeout: Duration = .seconds(120)
 
@@ -30,8 +34,11 @@ package struct SimulationReport: Sendable {
     package let seed: UInt64
     /// The failed checks; empty if the run passed.
     package let violations: [String]
-    package let tally: OperationTally
-    package let faultCount: Int
+    package let plan: SimulationPlan
+    /// The number of operations whose results were checked.
+    package let checkedOperations: Int
+    /// The time that `SimulationSettings.livenessBound` limits.
+    package let recoveryTime: Duration
     package let stateComparisons: Int
     /// The number of log truncations.
     package let truncationCount: UInt64
@@ -48,17 +55,24 @@ package struct SimulationReport: Sendable {
 
     package var passed: Bool { self.violations.isEmpty }
 
+    package var faultCount: Int {
+        let plan = self.plan
+        let single = [plan.powerCut, plan.failingDisk?.time, plan.lostDisk?.time]
+        return plan.faults.events.count + plan.permanentFaults.count + single.count { $0 != nil }
+    }
+
     /// The report as one line.
     package var line: String {
         let milliseconds = self.time.wholeNanoseconds / 1_000_000
-        let tally = self.tally
+        let workloads = self.plan.workloads.map { $0.name }.joined(separator: ",")
+        let permanent = self.plan.permanentFaults.map(\.fault.rawValue).joined(separator: ",")
         return "seed \(self.seed): \(self.passed ? "ok" : "FAILED")"
-            + " operations=\(tally.total) puts=\(tally.puts) uploads=\(tally.uploads)"
-            + " gets=\(tally.gets) ranges=\(tally.ranges)"
-            + " deletes=\(tally.deletes) versions=\(tally.versions)"
-            + " refused=\(tally.refused) unknown=\(tally.unknown)"
-            + " unavailable=\(tally.unavailable) unreadable=\(tally.unreadable)"
-            + " faults=\(self.faultCount) comparisons=\(self.stateComparisons)"
+            + " operations=\(self.checkedOperations) faults=\(self.faultCount)"
+            + " workloads=\(workloads)"
+            + " nodes=\(self.plan.cluster.nodeCount) caches=\(self.plan.cacheCount)"
+            + " permanent=\(permanent.isEmpty ? "none" : permanent)"
+            + " recovery_ms=\(self.recoveryTime.wholeNanoseconds / 1_000_000)"
+            + " comparisons=\(self.stateComparisons)"
             + " truncations=\(self.truncationCount) bad_frames=\(self.badFrameCount)"
             + " snapshots=\(self.snapshotCount) table=\(self.groupTableVersion)"
             + " virtual_ms=\(milliseconds) steps=\(self.stepCount)"
@@ -66,19 +80,21 @@ package struct SimulationReport: Sendable {
     }
 }
 
-/// One randomized run: clients work while faults are injected, and then everything is healed. The
-/// run checks that:
+/// One randomized run: clients work while faults are injected. Then a majority is healed, and
+/// finally everything. The run checks that:
 ///
-/// 1. Each object's history is linearizable, including final reads through every edge. So no
-///    acknowledged write is lost, and no stale data is served (P1, P2).
-/// 2. Every read returns bytes of one stored body (P3).
+/// 1. Every answer agrees with its workload's model, including final reads through every edge.
+/// 2. The majority serves within `SimulationSettings.livenessBound` (P4).
 /// 3. Replicas that have applied the same entries have the same state.
-/// 4. Slot moves finish, and voters and replicas match the group table.
+/// 4. Slot moves finish, and voters and replicas match the group table, and the stores
+///    hold exactly the referenced chunks.
 /// 5. No process exits unexpectedly, no job escapes the simulator, and no loop blocks.
 package final class SimulationRun {
     package let simulator: Simulator
     package let cluster: SimulatedCluster
     private let driver: SimulationDriver
+    /// The virtual time after which the run counts as hung.
+    private let timeLimit: Duration
     private var replicas = ReplicaChecker()
     private var violations: [String] = []
 
@@ -87,20 +103,11 @@ package final class SimulationRun {
 
     package init(seed: UInt64, _ settings: SimulationSettings = SimulationSettings()) throws {
         self.simulator = Simulator(seed: seed)
-        var clusterSettings = SimulatedClusterSettings()
         let plan = SimulationPlan(settings, seed: seed)
-        clusterSettings.nodeCount = plan.machineCount
-        clusterSettings.hasSpareVoters = plan.changesVoters
-        if plan.hasShortLogs {
-            clusterSettings.log.entriesKeptForSlow = 32
-            clusterSettings.log.snapshots.pieceBytes = 32 << 10
-        }
-        self.cluster = try SimulatedCluster(self.simulator, clusterSettings)
+        self.cluster = try SimulatedCluster(self.simulator, plan.cluster)
+        self.timeLimit = settings.span + settings.recoveryTimeout * 10
         self.driver = SimulationDriver(self.cluster, settings, plan)
     }
-
-    /// The clients' operations on each object.
-    package var history: ObjectHistory { self.driver.workload.history }
 
     /// Calls `line` with each line of the trace as it is written.
     package func follow(_ line: @escaping (String) -> Void) { self.simulator.trace.echo = line }
@@ -111,9 +118,12 @@ package final class SimulationRun {
     package func run() throws -> SimulationReport {
         self.cluster.start()
         let driver = self.driver
-        self.simulator.spawn("scenario") { await driver.run() }
+        self.simulator.spawn(
+            "scenario", on: self.cluster.clientMachine.environment.simulatedLoops[0]
+        ) { await driver.run() }
         var outcome = self.simulator.run(for: Self.observationPeriod)
-        while outcome.ending == .timeLimit {
+        while outcome.ending == .timeLimit, outcome.time < Instant(nanoseconds: 0) + self.timeLimit
+        {
             self.violations += try self.replicas.observe(self.cluster)
             outcome = self.simulator.run(for: Self.observationPeriod)
         }
@@ -125,10 +135,14 @@ package final class SimulationRun {
         if outcome.blockingCallsOnLoops > 0 {
             self.violations.append("\(outcome.blockingCallsOnLoops) calls blocked a loop")
         }
-        self.check()
+        let found = driver.workloads.flatMap { workload in
+            workload.violations.map { "\(type(of: workload).name): \($0)" }
+        }
         let report = SimulationReport(
-            seed: self.simulator.seed, violations: driver.workload.violations + self.violations,
-            tally: driver.workload.tally, faultCount: driver.plan.faults.events.count,
+            seed: self.simulator.seed, violations: found + driver.violations + self.violations,
+            plan: driver.plan,
+            checkedOperations: driver.workloads.reduce(0) { $0 + $1.checkedOperations },
+            recoveryTime: driver.recoveryTime,
             stateComparisons: self.replicas.comparisons,
             truncationCount: self.sum { $0.meta?.counters.truncations.value },
             snapshotCount: self.sum { $0.meta?.counters.snapshots.installed.value },
@@ -146,20 +160,6 @@ package final class SimulationRun {
     private func sum(_ counter: (Node) -> UInt64?) -> UInt64 {
         self.cluster.running.reduce(0) { sum, machine in
             sum + (self.cluster.node(on: machine).flatMap(counter) ?? 0)
-        }
-    }
-
-    private func check() {
-        for (key, operations) in self.history.operations {
-            switch LinearizabilityChecker.check(operations) {
-            case .linearizable: break
-            case .undecided: self.violations.append("\(key): the checker reached its step limit")
-            case .notLinearizable:
-                let part = LinearizabilityChecker.offendingPart(of: operations).map {
-                    "\($0.call)-\($0.end) \($0.action): \($0.outcome)"
-                }
-                self.violations.append("\(key): not linearizable: \(part.joined(separator: "; "))")
-            }
         }
     }
 }

@@ -23,11 +23,9 @@ package struct StoreAudit: Sendable {
     }
 
     private let cluster: SimulatedCluster
-    private let bucket: BucketName
 
-    package init(cluster: SimulatedCluster, bucket: BucketName) {
+    package init(cluster: SimulatedCluster) {
         self.cluster = cluster
-        self.bucket = bucket
     }
 
     /// The chunk metadata in one snapshot of the group's state.
@@ -56,7 +54,7 @@ package struct StoreAudit: Sendable {
     private static let pause: Duration = .milliseconds(250)
 
     /// - Parameter healthy: The machines with intact disks. The first replica among them represents
-    ///   the group, so the replicas must have converged.
+    ///   a group, so the replicas must have converged.
     func findings(_ healthy: [SimulatedNode]) async -> Findings {
         var findings = Findings()
         var held: [NodeID: Set<ChunkKey>] = [:]
@@ -70,15 +68,19 @@ package struct StoreAudit: Sendable {
             held[node.identity.configuration.node] = Set(chunks)
         }
         let all = held.values.reduce(into: Set<ChunkKey>()) { $0.formUnion($1) }
-        guard let reference = healthy.first(where: { self.state(on: $0) != nil }),
-            let layout = self.cluster.node(on: reference)?.cluster.layout,
-            let known = await self.chunkRows(of: reference, about: all.sorted())
-        else {
-            findings.violations.append("no replica returned its chunk rows")
-            return findings
-        }
-        for (key, state) in known.states.sorted(by: { $0.key < $1.key }) {
-            self.examine(key, state, known.references[key], held, layout, &findings)
+        for group in NewCluster.groups() where group != .system {
+            guard let reference = healthy.first(where: { self.state(of: group, on: $0) != nil }),
+                let view = self.cluster.node(on: reference)?.cluster, let layout = view.layout,
+                let known = await self.chunkRows(
+                    of: group, on: reference,
+                    about: all.sorted().filter { view.group(owning: $0.slot) == group })
+            else {
+                findings.violations.append("no replica of group \(group) returned its chunk rows")
+                return findings
+            }
+            for (key, state) in known.states.sorted(by: { $0.key < $1.key }) {
+                self.examine(key, state, known.references[key], held, layout, &findings)
+            }
         }
         return findings
     }
@@ -133,9 +135,9 @@ package struct StoreAudit: Sendable {
     /// Reads the references of all manifests from a machine's replica, and the states of the
     /// referenced and the `held` chunks.
     private func chunkRows(
-        of machine: SimulatedNode, about held: [ChunkKey]
+        of group: GroupID, on machine: SimulatedNode, about held: [ChunkKey]
     ) async -> ChunkRows? {
-        guard let state = self.state(on: machine) else { return nil }
+        guard let state = self.state(of: group, on: machine) else { return nil }
         let environment = machine.environment
         let found: ChunkRows?? = await self.cluster.run(on: machine) {
             await environment.blocking(.disk) { () -> ChunkRows? in
@@ -147,12 +149,8 @@ package struct StoreAudit: Sendable {
         return found ?? nil
     }
 
-    /// Returns a machine's replica of the bucket's group, if it has one.
-    private func state(on machine: SimulatedNode) -> GroupState? {
-        guard let node = self.cluster.node(on: machine),
-            let group = node.cluster.group(owning: self.bucket.slot)
-        else { return nil }
-        return node.meta?.states[group]
+    private func state(of group: GroupID, on machine: SimulatedNode) -> GroupState? {
+        self.cluster.node(on: machine)?.meta?.states[group]
     }
 
     private static func read(

@@ -5,5 +5,7 @@ import Simulation
 
 package enum Workloads {
     /// The workloads from which a seed chooses.
-    package static let all: [any SimulatedWorkload.Type] = [FilesWorkload.self, SyncWorkload.self]
+    package static let all: [any SimulatedWorkload.Type] = [
+        ObjectWorkload.self, FilesWorkload.self, SyncWorkload.self,
+    ]
 }

@@ -21,6 +21,7 @@ struct SeedRuns {
             throw UsageError(reason: "option '--\(name)' can only be used with --scenario")
         }
         var settings = SimulationSettings()
+        settings.workloads = Workloads.all
         var inherited: [String] = []
         let first = try HoldfastSimulate.number(options, "seed", in: 0...UInt64.max) ?? 1
         let seconds = try HoldfastSimulate.number(options, "seconds", in: 1...1_000_000)

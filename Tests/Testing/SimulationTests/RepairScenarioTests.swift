@@ -291,7 +291,7 @@ extension Testbed {
                 testbed.cluster.node(on: machine)?.cluster.layout.map(isWanted) ?? false
             }
         }
-        let audit = StoreAudit(cluster: self.cluster, bucket: self.client.bucket)
+        let audit = StoreAudit(cluster: self.cluster)
         let findings = try await audit.settle(self.cluster.running, within: .seconds(240))
         #expect(findings.violations == [] && findings.leftover == [])
     }

@@ -20,8 +20,7 @@ struct SeedTests {
         // as an election.
         let report = try SimulationRun(seed: seed, Self.settings(span: .seconds(45))).run()
         #expect(report.violations == [])
-        #expect(report.tally.puts > 10)
-        #expect(report.tally.gets > 10)
+        #expect(report.checkedOperations > 40)
         #expect(report.stateComparisons > 0)
     }
 

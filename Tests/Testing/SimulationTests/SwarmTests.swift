@@ -9,8 +9,8 @@ struct SwarmTests {
         seeds.map { SimulationPlan(SimulationSettings(), seed: $0) }
     }
 
-    @Test func `fifty seeds both include and omit every feature`() {
-        let plans = Self.plans(1...50)
+    @Test func `two hundred seeds both include and omit every feature`() {
+        let plans = Self.plans(1...200)
         // Failed syncs are permanent, and are planned separately.
         for kind in FaultKind.allCases where kind != .failedSync {
             #expect(plans.contains { $0.rates[kind] != nil }, "\(kind)")
@@ -25,9 +25,12 @@ struct SwarmTests {
             plans.contains { $0.failingDisk != nil } && plans.contains { $0.failingDisk == nil })
         #expect(
             plans.contains { $0.rottingDisk != nil } && plans.contains { $0.rottingDisk == nil })
-        #expect(plans.contains { $0.hasShortLogs } && plans.contains { !$0.hasShortLogs })
+        #expect(plans.contains { $0.lostDisk != nil } && plans.contains { $0.lostDisk == nil })
         #expect(plans.contains { $0.powerCut != nil } && plans.contains { $0.powerCut == nil })
-        #expect(plans.allSatisfy { $0.machineCount == ($0.changesVoters ? 6 : 5) })
+        #expect(Set(plans.map(\.cluster.nodeCount)).isSuperset(of: [1, 3, 5, 7]))
+        #expect(Set(plans.map(\.cacheCount)) == [0, 1, 2])
+        #expect(
+            Set(plans.flatMap { $0.permanentFaults.map(\.fault) }) == Set(PermanentFault.allCases))
     }
 
     @Test func `a single node keeps its vote`() {
@@ -35,7 +38,7 @@ struct SwarmTests {
         settings.nodeCount = 1
         for seed in 1...20 as ClosedRange<UInt64> {
             let plan = SimulationPlan(settings, seed: seed)
-            #expect(!plan.changesVoters && plan.machineCount == 1)
+            #expect(!plan.changesVoters && plan.cluster.nodeCount == 1)
         }
     }
 

@@ -7,15 +7,16 @@ import SimulatedRuntime
 import Synchronization
 
 /// Sequential clients that put, get and delete a few objects through random nodes, and record the
-/// history.
-package final class Workload: Sendable {
+/// history. It must be linearizable (P1, P2), and every read must return one stored body (P3).
+package final class ObjectWorkload: SimulatedWorkload {
     fileprivate struct State {
+        var random: SeededGenerator
         var violations: [String] = []
         /// The known ETag of each value, for conditional puts.
         var etags: [UInt64: ObjectETag] = [:]
         /// The last observed value of each object.
         var seen: [ObjectKey: UInt64] = [:]
-        var tally = OperationTally()
+        var checkedOperations = 0
         /// The acknowledged versions, if the bucket is versioned.
         var versions: [StoredVersion] = []
     }
@@ -27,41 +28,89 @@ package final class Workload: Sendable {
         let value: UInt64
     }
 
+    package static let name = "objects"
+    package static let buckets = ["simulated"]
+    /// The maximum size of a body.
+    static let maxBodyBytes = 700 << 10
+    private static let clientCount = 6
+    private static let keyCount = 8
+    static let setupTimeout: Duration = .seconds(120)
+
     let client: SimulatedClient
-    let keys: [ObjectKey]
+    /// The objects. The last one is only for probes.
+    let keys = (0...ObjectWorkload.keyCount).compactMap { ObjectKey("object-\($0)") }
     let history = ObjectHistory()
     private let cluster: SimulatedCluster
     private let bodies = ObjectBodies()
-    private let state = Mutex(State())
+    private let state: Mutex<State>
 
-    /// The maximum size of a body.
-    static let maxBodyBytes = 700 << 10
-
-    init(_ client: SimulatedClient, keyCount: Int) {
-        self.client = client
-        self.cluster = client.cluster
-        self.keys = (0..<keyCount).compactMap { ObjectKey("object-\($0)") }
+    package init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator) {
+        guard let bucket = BucketName(Self.buckets[0]) else {
+            brokenInvariant("the bucket name is valid")
+        }
+        self.client = SimulatedClient(cluster, bucket: bucket)
+        self.cluster = cluster
+        self.state = Mutex(State(random: random))
     }
 
-    var violations: [String] { self.state.withLock { $0.violations } }
-    var tally: OperationTally { self.state.withLock { $0.tally } }
+    package var violations: [String] { self.state.withLock { $0.violations } }
+    package var checkedOperations: Int { self.state.withLock { $0.checkedOperations } }
+    var versions: [StoredVersion] { self.state.withLock { $0.versions } }
 
-    /// Runs one client until `end`.
-    func run(until end: Instant, _ seed: SeededGenerator) async {
+    private func makeGenerator() -> SeededGenerator {
+        self.state.withLock { SeededGenerator(seed: $0.random.next()) }
+    }
+
+    /// Creates the bucket, and a body for every object, so that there is data to lose.
+    package func setUp() async throws {
+        guard await self.client.ensureBucket(within: Self.setupTimeout) else {
+            return self.recordViolation("the bucket could not be created")
+        }
+        var generator = self.makeGenerator()
+        if generator.chance(0.25) {
+            let result = await self.client.enableVersioning(through: self.cluster.machines[0])
+            guard case .success = result else {
+                return self.recordViolation("versioning could not be enabled")
+            }
+        }
+        for key in self.keys {
+            guard let machine = generator.pick(self.cluster.running) else { continue }
+            await self.put(key, .none, through: machine, &generator)
+        }
+    }
+
+    package func run(until end: Instant) async {
+        await withTaskGroup(of: Void.self) { group in
+            for _ in 0..<Self.clientCount {
+                let seed = self.makeGenerator()
+                group.addTask { await self.runClient(until: end, seed) }
+            }
+        }
+    }
+
+    /// Uses a body that needs the stores.
+    package func probe(through machine: SimulatedNode) async -> Bool {
+        let key = self.keys[Self.keyCount]
+        guard await self.s3Put(key, sizeBytes: 20 << 10, through: machine) else { return false }
+        return await self.s3Get(key, through: machine) == nil
+    }
+
+    private func runClient(until end: Instant, _ seed: SeededGenerator) async {
         var generator = seed
         let loop = self.cluster.simulator.loop
         while loop.now < end {
             let pause = generator.duration(in: .zero...(.milliseconds(400)))
             do { try await loop.sleep(for: pause) } catch { return }
             guard let machine = generator.pick(self.cluster.running),
-                let key = generator.pick(self.keys)
+                let key = generator.pick(Array(self.keys.dropLast()))
             else { continue }
             switch generator.below(100) {
             case ..<20: _ = await self.get(key, through: machine)
             case ..<25: await self.getRange(key, through: machine, &generator)
             case ..<40: _ = await self.s3Get(key, through: machine)
             case ..<60: await self.put(key, .none, through: machine, &generator)
-            case ..<71: await self.s3Put(key, through: machine, &generator)
+            case ..<71:
+                _ = await self.s3Put(key, sizeBytes: Self.size(&generator), through: machine)
             case ..<75: await self.upload(key, &generator)
             case ..<82: await self.put(key, .absent, through: machine, &generator)
             case ..<92:
@@ -70,15 +119,6 @@ package final class Workload: Sendable {
                 await self.put(key, .matches(seen), through: machine, &generator)
             default: await self.delete(key, through: machine)
             }
-        }
-    }
-
-    /// Puts an initial body for every object, so that there is data to lose.
-    func fill(_ seed: SeededGenerator) async {
-        var generator = seed
-        for key in self.keys {
-            guard let machine = generator.pick(self.cluster.running) else { continue }
-            await self.put(key, .none, through: machine, &generator)
         }
     }
 
@@ -106,16 +146,19 @@ package final class Workload: Sendable {
     }
 
     private func s3Put(
-        _ key: ObjectKey, through machine: SimulatedNode, _ generator: inout SeededGenerator
-    ) async {
-        let (value, body) = self.bodies.make(sizeBytes: Self.size(&generator))
+        _ key: ObjectKey, sizeBytes: Int, through machine: SimulatedNode
+    ) async -> Bool {
+        let (value, body) = self.bodies.make(sizeBytes: sizeBytes)
         let action = ObjectOperation.Action.put(value, .none)
         let call = self.history.mark()
         switch await self.client.s3Put(key, body, through: machine) {
-        case .success: self.note(key, action, .done, call: call)
+        case .success:
+            self.note(key, action, .done, call: call)
+            return true
         case .failure(let error): self.note(key, action, failed: error, call: call)
         case nil: self.note(key, action, .unknown, call: call)
         }
+        return false
     }
 
     /// Uploads a body in parts, each through a random node. After a failure, the upload is
@@ -150,7 +193,6 @@ package final class Workload: Sendable {
                 state.recordVersion(key, completed.version, value)
                 state.etags[value] = etag
                 state.seen[key] = value
-                state.tally.uploads += 1
             }
             self.note(key, action, .done, call: call)
         // The upload expired, or was completed by an earlier attempt whose reply was lost.
@@ -221,7 +263,6 @@ package final class Workload: Sendable {
             else {
                 return self.recordViolation("\(key): \(range) matches no stored body")
             }
-            self.state.withLock { $0.tally.ranges += 1 }
             self.note(key, .get, .read(value), call: call)
         case .failure(.noSuchKey): self.note(key, .get, .read(nil), call: call)
         case .failure(let error): self.note(key, .get, failed: error, call: call)
@@ -247,14 +288,6 @@ package final class Workload: Sendable {
         }
     }
 
-    /// An evenly spaced sample of the acknowledged versions.
-    var sampledVersions: [StoredVersion] {
-        let versions = self.state.withLock { $0.versions }
-        return stride(from: 0, to: versions.count, by: Self.versionsPerCheck).map { versions[$0] }
-    }
-
-    private static let versionsPerCheck = 8
-
     /// Reads a version. Returns `nil` if it has the right body, or a description of the failure.
     func failure(
         reading stored: StoredVersion, through machine: SimulatedNode
@@ -263,27 +296,11 @@ package final class Workload: Sendable {
         let what = "\(stored.key), version \(name.text), through \(machine.name)"
         switch await self.client.get(stored.key, version: name, through: machine) {
         case .success(let object) where self.bodies.value(of: object.body) == stored.value:
-            self.state.withLock { $0.tally.versions += 1 }
+            self.state.withLock { $0.checkedOperations += 1 }
             return nil
         case .success: return "\(what): wrong content"
         case .failure(let error): return "\(what): \(error)"
         case nil: return "\(what): no response"
-        }
-    }
-
-    /// Checks that a listing has exactly the readable objects. No write may be in flight.
-    func checkListing(through machine: SimulatedNode) async {
-        let expected = self.history.operations.compactMap { key, operations -> ObjectKey? in
-            let last = operations.last { $0.action == .get }
-            guard case .read(.some) = last?.outcome else { return nil }
-            return key
-        }
-        switch await self.client.list(through: machine) {
-        case .success(let keys) where keys == expected: break
-        case .success(let keys):
-            self.recordViolation("listing through \(machine.name): \(keys), expected \(expected)")
-        case .failure(let error): self.recordViolation("listing through \(machine.name): \(error)")
-        case nil: self.recordViolation("listing through \(machine.name): no response")
         }
     }
 
@@ -327,7 +344,7 @@ package final class Workload: Sendable {
         call: Int
     ) {
         self.history.note(key, action, outcome, call: call)
-        self.state.withLock { $0.tally.add(action, outcome) }
+        if outcome != .unknown { self.state.withLock { $0.checkedOperations += 1 } }
     }
 
     private func note(
@@ -336,9 +353,9 @@ package final class Workload: Sendable {
         switch error.classification {
         case .unknown: self.note(key, action, .unknown, call: call)
         // The operation had no effect, so it stays out of the history.
-        case .notApplied: self.state.withLock { $0.tally.unavailable += 1 }
+        case .notApplied: break
         // Copies may be unreachable during faults, but the final reads must succeed.
-        case .unreadable: self.state.withLock { $0.tally.unreadable += 1 }
+        case .unreadable: break
         case .unexpected: self.recordViolation("\(key): \(action) failed: \(error)")
         }
     }
@@ -349,45 +366,10 @@ package final class Workload: Sendable {
     }
 }
 
-extension Workload.State {
+extension ObjectWorkload.State {
     fileprivate mutating func recordVersion(_ key: ObjectKey, _ version: VersionID, _ value: UInt64)
     {
         guard version.isNumbered else { return }
         self.versions.append(.init(key: key, version: version, value: value))
-    }
-}
-
-/// The numbers of operations by kind and outcome.
-package struct OperationTally: Sendable, Equatable {
-    package internal(set) var puts = 0
-    /// The puts that were multipart uploads.
-    package internal(set) var uploads = 0
-    package internal(set) var gets = 0
-    /// The gets that returned a byte range.
-    package internal(set) var ranges = 0
-    package internal(set) var deletes = 0
-    /// The versions that were read back at the end.
-    package internal(set) var versions = 0
-    package internal(set) var refused = 0
-    package internal(set) var unknown = 0
-    package internal(set) var unavailable = 0
-    package internal(set) var unreadable = 0
-
-    package var total: Int {
-        self.puts + self.gets + self.deletes + self.refused + self.unknown + self.unavailable
-            + self.unreadable
-    }
-
-    mutating func add(_ action: ObjectOperation.Action, _ outcome: ObjectOperation.Outcome) {
-        switch outcome {
-        case .refused: self.refused += 1
-        case .unknown: self.unknown += 1
-        case .done, .read:
-            switch action {
-            case .put: self.puts += 1
-            case .get: self.gets += 1
-            case .delete: self.deletes += 1
-            }
-        }
     }
 }
