@@ -23,9 +23,9 @@ enum HoldfastSimulate {
           --seed S         the first seed (default 1)
           --seeds N        the number of consecutive seeds (default 1)
           --seconds N      run consecutive seeds for this much real time
-          --nodes N        the number of nodes: 1, or at least 3 (default 5); seeds that change
-                           voters add a spare
-          --minutes M      virtual minutes of workload and faults (default 1)
+          --nodes N        the number of nodes: 1, or at least 3 (default: the seed
+                           chooses); seeds that change voters add a spare
+          --minutes M      virtual minutes of workload and faults (default: half a minute)
           --trace          print the trace to standard error
           --jobs N         the number of worker processes (default: one per processor)
 
