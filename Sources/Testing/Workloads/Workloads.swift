@@ -6,6 +6,6 @@ import Simulation
 package enum Workloads {
     /// The workloads from which a seed chooses.
     package static let all: [any SimulatedWorkload.Type] = [
-        ObjectWorkload.self, FilesWorkload.self, SyncWorkload.self,
+        ObjectWorkload.self, FilesWorkload.self, AccessWorkload.self, SyncWorkload.self,
     ]
 }

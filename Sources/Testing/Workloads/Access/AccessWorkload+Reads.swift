@@ -1,0 +1,89 @@
+import Catalog
+import Formats
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import Simulation
+
+extension AccessWorkload {
+    /// Reads as a guest, through one of the endpoints that show names or content.
+    func read(through machine: SimulatedNode) async {
+        let (guest, folder) = (self.pickGuest(), self.pick(self.folders))
+        let listings = [
+            ("GET", "/v1/files/\(folder.id)/children"), ("GET", "/v1/tree/\(folder.id)"),
+            ("GET", "/v1/archive/\(folder.id)"), ("PROPFIND", "/dav/\(folder.id)/"),
+            ("GET", "/v1/search?q=secret&folder=\(folder.id)"),
+        ]
+        if self.random.chance(0.4) {
+            await self.describe(self.pick(self.checker.items), as: guest, through: machine)
+        } else {
+            let (method, target) = self.pick(listings)
+            let request = self.request(guest, method, target) { $0.reveals(folder, to: guest.user) }
+            await self.checker.read(request, through: machine)
+        }
+    }
+
+    /// Repeats one download at one node, so that its caches are warm when access ends.
+    func poll(through edge: SimulatedNode, until end: Instant) async throws {
+        let (guest, file) = (self.pickGuest(), self.pick(self.files))
+        let link = self.random.chance(0.7) ? self.random.pick(Array(self.links.suffix(4))) : nil
+        let cache = self.random.chance(0.6) ? self.random.pick(self.cluster.caches) : nil
+        var failuresLeft = 3
+        for _ in 0..<30 where self.checker.now < end && failuresLeft > 0 {
+            let isServed =
+                if let link { await self.follow(link, through: cache?.machine ?? edge) } else {
+                    await self.download(file, as: guest, through: edge)
+                }
+            if !isServed { failuresLeft -= 1 }
+            try await self.pause(self.random.duration(in: .zero...(.milliseconds(800))))
+        }
+    }
+
+    /// Reads an item's metadata, which states the user's role.
+    func describe(_ item: Item, as session: Session, through machine: SimulatedNode) async {
+        let request = self.request(session, "GET", "/v1/files/\(item.id)") {
+            $0.reveals(item, to: session.user)
+        }
+        await self.checker.read(request, through: machine) { response, model in
+            guard
+                let role = DriveRole.allCases.first(where: {
+                    "\($0)" == response.json?["role"]?.text
+                })
+            else { return false }
+            return DriveRole.allCases.allSatisfy {
+                model.has(session.user, $0, on: item) != Certainty($0 > role)
+            }
+        }
+    }
+
+    func download(_ file: Item, as session: Session, through machine: SimulatedNode) async -> Bool {
+        let request = self.request(session, "GET", "/v1/content/\(file.id)") {
+            $0.allows(session.user, .viewer, on: file)
+        }
+        return await self.checker.read(request, through: machine) { response, model in
+            file.content?.equals(response.text, since: model.since) != .never
+        } != nil
+    }
+
+    @discardableResult
+    func follow(_ link: Link, through machine: SimulatedNode) async -> Bool {
+        let (file, user) = (link.file, link.creator.user)
+        let request = Request(
+            client: self.admin.client.anonymous, method: "GET", target: link.target,
+            isSigned: link.signed != nil
+        ) { model in
+            guard let signed = link.signed else {
+                return model.isEnabled(user) & model.allows(user, .manager, on: file)
+                    & link.isRevoked.equals(false, since: model.since)
+            }
+            // A version that has been replaced is hidden from a user with a newer grant.
+            let isCurrent = file.content?.candidates(since: signed.at).count == 1
+            return model.isValid(link.creator) & model.allows(user, .viewer, on: file)
+                & (isCurrent ? .always : .maybe)
+        }
+        return await self.checker.read(request, through: machine) { response, model in
+            link.signed?.content.contains(response.text)
+                ?? (file.content?.equals(response.text, since: model.since) != .never)
+        } != nil
+    }
+}
