@@ -177,7 +177,12 @@ package final class SimulatedCluster: Sendable {
         }
         guard case .failure(let error) = started else { return }
         environment.log("failed to start: \(error)")
-        if error.isTransient {
+        var mayRestart = error.isTransient || machine.disk.hasFailedProcess
+        if case .diskFailing(_, _, let note) = error, machine.disk.errorCount > 0 {
+            // The operator follows the message's advice.
+            mayRestart = machine.disk.loseFile(note)
+        }
+        if mayRestart {
             self.simulator.loop.spawn { await self.superviseRestart(of: machine) }
         }
     }

@@ -211,7 +211,9 @@ extension SimulationDriver {
     /// Returns whether a machine's disk hasn't failed. The checks apply only to such machines.
     private func isHealthy(_ machine: SimulatedNode) -> Bool {
         machine.index != self.plan.lostDisk?.machine
-            && !machine.terminations.contains { $0.status == MetaSettings.logFailureStatus }
+            && !machine.terminations.contains {
+                $0.status == MetaSettings.logFailureStatus && !$0.followsDiskError
+            }
     }
 
     /// The first machines that are healthy and have no permanent fault.
@@ -273,7 +275,8 @@ extension SimulationDriver {
         }
         // A flipped bit can remove a record from its store's index.
         let stores = self.cluster.machines.filter {
-            self.isHealthy($0) && $0.index != self.plan.rottingDisk
+            self.isHealthy($0)
+                && ![self.plan.rottingDisk, self.plan.corruptingDisk].contains($0.index)
         }
         let findings = try await StoreAudit(cluster: self.cluster).settle(stores, within: timeout)
         for finding in findings.violations { self.record(finding) }
@@ -295,7 +298,10 @@ extension SimulationDriver {
         _ machine: SimulatedNode, _ termination: SimulatedNode.Termination
     ) -> Bool {
         switch termination.status {
-        case MetaSettings.logFailureStatus: machine.index == self.plan.failingDisk?.machine
+        case MetaSettings.logFailureStatus:
+            termination.followsDiskError || machine.index == self.plan.failingDisk?.machine
+        case MetaSettings.damagedStatus:
+            termination.followsDiskError && machine.index == self.plan.corruptingDisk
         case MetaSettings.diskFullStatus:
             self.plan.faults.events.contains { $0.fault.fillsDisk(of: machine.index) }
         default: false

@@ -14,7 +14,7 @@ package struct SimulationPlan: Sendable {
     package let workloads: [any SimulatedWorkload.Type]
     package let rates: FaultRates
     /// The faults that heal. Cache nodes are numbered after the cluster's machines.
-    package let faults: FaultPlan
+    package private(set) var faults: FaultPlan
     /// The time at which all machines lose power, if they do.
     package let powerCut: Duration?
     /// Whether the workloads' buckets move between groups during the run.
@@ -32,6 +32,8 @@ package struct SimulationPlan: Sendable {
     package private(set) var lostDisk: (machine: Int, time: Duration)?
     /// The machine whose segments suffer bit rot.
     package private(set) var rottingDisk: Int?
+    /// The machine whose disk flips reads or misdirects writes. It is one of those named here.
+    package private(set) var corruptingDisk: Int?
     /// The faults that begin when the others heal, and under which the rest must serve.
     package private(set) var permanentFaults: [(machine: Int, fault: PermanentFault)] = []
 
@@ -64,15 +66,29 @@ package struct SimulationPlan: Sendable {
             rates, nodeCount: self.cluster.nodeCount + self.cacheCount, span: settings.span,
             maxDown: max(1, tolerance - goneCount), &generator)
         // The last faults heal together, so that recovery starts from the worst state.
-        self.faults = FaultPlan(
-            drawn.events.filter { $0.start < settings.span }.map {
-                .init(
-                    start: $0.start, length: min($0.length, settings.span - $0.start),
-                    fault: $0.fault)
-            })
+        self.faults = drawn.ending(by: settings.span)
         self.generator = generator
         self.assign(losses, span: settings.span)
         self.chooseSettings()
+        self.addDiskErrors(span: settings.span, SeededGenerator(seed: StableHash.mix(~seed)))
+    }
+
+    /// Any disk may report errors. Only a machine that already counts as a loss may corrupt data.
+    private mutating func addDiskErrors(span: Duration, _ seed: SeededGenerator) {
+        var generator = seed
+        let loss =
+            self.rottingDisk ?? self.failingDisk?.machine ?? self.permanentFaults.first?.machine
+        let rates = FaultRates.diskErrors(
+            corrupting: self.cluster.nodeCount >= 5 ? loss : nil, &generator)
+        let drawn = FaultPlan(
+            rates, nodeCount: self.cluster.nodeCount + self.cacheCount, span: span, maxDown: 2,
+            &generator)
+        for event in drawn.events {
+            if case .diskErrors(let machine, let error, _) = event.fault, error.isCorruption {
+                self.corruptingDisk = machine
+            }
+        }
+        self.faults = FaultPlan(self.faults.events + drawn.events).ending(by: span)
     }
 
     /// The names of the workloads' users, teams and buckets.

@@ -49,6 +49,8 @@ package struct SimulationReport: Sendable {
     package let groupTableVersion: UInt64
     /// The number of corrupt frames that the stores found.
     package let badFrameCount: UInt64
+    /// The number of reads and writes that suffered a `DiskError`.
+    package let diskErrorCount: Int
     package let time: Duration
     package let stepCount: Int
     package let traceHash: UInt64
@@ -74,6 +76,7 @@ package struct SimulationReport: Sendable {
             + " recovery_ms=\(self.recoveryTime.wholeNanoseconds / 1_000_000)"
             + " comparisons=\(self.stateComparisons)"
             + " truncations=\(self.truncationCount) bad_frames=\(self.badFrameCount)"
+            + " disk_errors=\(self.diskErrorCount)"
             + " snapshots=\(self.snapshotCount) table=\(self.groupTableVersion)"
             + " virtual_ms=\(milliseconds) steps=\(self.stepCount)"
             + " trace=\(Hex.encode(withUnsafeBytes(of: self.traceHash.bigEndian) { Array($0) }))"
@@ -150,6 +153,7 @@ package final class SimulationRun {
                 self.cluster.node(on: $0)?.cluster.groupTable?.version
             }.max() ?? 0,
             badFrameCount: self.sum { $0.store?.counters.badFrames.value },
+            diskErrorCount: self.simulator.nodes.reduce(0) { $0 + $1.disk.errorCount },
             time: self.simulator.now - Instant(nanoseconds: 0),
             stepCount: self.simulator.stepCount, traceHash: self.simulator.trace.hash)
         self.simulator.discard()

@@ -185,8 +185,8 @@ struct DiskCacheTests {
             let disk = world.node.disk
             switch fault {
             case .errors:
-                disk.conditions.readFailureProbability = 1
-                disk.conditions.writeFailureProbability = 1
+                disk.conditions[.failedRead] = 1
+                disk.conditions[.failedWrite] = 1
             case .full: disk.capacityBytes = disk.usedBytes
             case .hanging: disk.conditions.queueingDelay = .seconds(100)...(.seconds(100))
             }

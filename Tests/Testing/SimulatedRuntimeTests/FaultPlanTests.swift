@@ -25,7 +25,7 @@ struct FaultPlanTests {
                 switch other.fault {
                 case .crash(let node), .powerCut(let node), .pause(let node),
                     .failedSync(let node), .crashDuringIO(let node, _, _),
-                    .fullDisk(let node, _):
+                    .fullDisk(let node, _), .diskErrors(let node, _, _):
                     node
                 case .partition, .clog, .resetConnections, .slowDisk, .wallClockJump,
                     .clockDrift, .packetLoss:
@@ -39,7 +39,7 @@ struct FaultPlanTests {
     @Test func `swarm testing enables each kind of fault in about half of the runs`() {
         var generator = SeededGenerator(seed: 3)
         let worlds = (0..<40).map { _ in FaultRates.swarm(&generator) }
-        for kind in FaultKind.allCases {
+        for kind in FaultKind.allCases where kind.diskError == nil {
             let count = worlds.count { $0[kind] != nil }
             #expect((8...32).contains(count), "\(kind) is enabled in \(count) of 40 runs")
         }

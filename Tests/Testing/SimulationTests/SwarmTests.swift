@@ -12,7 +12,7 @@ struct SwarmTests {
     @Test func `two hundred seeds both include and omit every feature`() {
         let plans = Self.plans(1...200)
         // Failed syncs are permanent, and are planned separately.
-        for kind in FaultKind.allCases where kind != .failedSync {
+        for kind in FaultKind.allCases where kind != .failedSync && kind.diskError == nil {
             #expect(plans.contains { $0.rates[kind] != nil }, "\(kind)")
             #expect(plans.contains { $0.rates[kind] == nil }, "\(kind)")
         }

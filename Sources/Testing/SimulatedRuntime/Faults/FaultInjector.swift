@@ -88,6 +88,23 @@ package struct FaultInjector: Sendable {
             self.nodes[node].setClockDrift(partsPerMillion: drift)
         case .packetLoss(let node, let probability):
             network.setLoss(probability, at: self.nodes[node])
+        case .diskErrors(let node, let error, let probability):
+            self.supervise(self.nodes[node])
+            self.nodes[node].disk.conditions[error] = probability
+        }
+    }
+
+    /// Restarts a process a second after a disk error made it exit, as a service manager would.
+    /// This outlasts the fault, because the process may come upon the damage much later.
+    private func supervise(_ node: SimulatedNode) {
+        node.onExitAfterDiskError = {
+            let (process, loop) = (node.environment, self.simulator.loop)
+            loop.spawn {
+                do { try await loop.sleep(for: .seconds(1)) } catch { return }
+                guard node.environment === process, node.hasPower else { return }
+                node.restart()
+                self.started(node)
+            }
         }
     }
 
@@ -104,6 +121,7 @@ package struct FaultInjector: Sendable {
             self.revive(self.nodes[node])
         case .clockDrift(let node, _): self.nodes[node].setClockDrift(partsPerMillion: 0)
         case .packetLoss(let node, _): self.simulator.network.setLoss(0, at: self.nodes[node])
+        case .diskErrors(let node, let error, _): self.nodes[node].disk.conditions[error] = 0
         case .clog, .resetConnections, .wallClockJump: break
         }
     }

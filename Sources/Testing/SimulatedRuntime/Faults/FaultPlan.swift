@@ -16,6 +16,8 @@ package enum Fault: Sendable, Equatable {
     case wallClockJump(Int, by: Duration)
     case clockDrift(Int, partsPerMillion: Int64)
     case packetLoss(Int, probability: Double)
+    /// Makes a share of the disk's reads or writes go wrong.
+    case diskErrors(Int, DiskError, probability: Double)
 
     /// Returns whether the fault fills the disk of `node`, or any disk if `node` is `nil`.
     package func fillsDisk(of node: Int?) -> Bool {
@@ -27,7 +29,7 @@ package enum Fault: Sendable, Equatable {
         switch self {
         case .wallClockJump: true
         case .crash, .powerCut, .crashDuringIO, .pause, .partition, .clog, .resetConnections,
-            .slowDisk, .fullDisk, .failedSync, .clockDrift, .packetLoss:
+            .slowDisk, .fullDisk, .failedSync, .clockDrift, .packetLoss, .diskErrors:
             false
         }
     }
@@ -36,7 +38,8 @@ package enum Fault: Sendable, Equatable {
     fileprivate var nodeDown: Int? {
         switch self {
         case .crash(let node), .powerCut(let node), .crashDuringIO(let node, _, _),
-            .pause(let node), .failedSync(let node), .fullDisk(let node, _):
+            .pause(let node), .failedSync(let node), .fullDisk(let node, _),
+            .diskErrors(let node, _, _):
             node
         case .partition, .clog, .resetConnections, .slowDisk, .wallClockJump, .clockDrift,
             .packetLoss:
@@ -88,12 +91,20 @@ package struct FaultPlan: Sendable, Equatable {
             var start = generator.duration(in: gap)
             while start < span, events.count < Self.eventLimit * FaultKind.allCases.count {
                 let length = generator.duration(in: rate.length)
-                events += Self.draw(kind, start, length, nodeCount, &generator)
+                events += Self.draw(kind, start, length, nodeCount, rates, &generator)
                 start = start + max(generator.duration(in: gap), .milliseconds(1))
             }
         }
         let bounded = Self.bounded(Self.sorted(events), maxDown)
         self.events = Array(bounded.prefix(Self.eventLimit))
+    }
+
+    /// Returns the plan cut short, so that every fault has healed at `end`.
+    package func ending(by end: Duration) -> FaultPlan {
+        FaultPlan(
+            self.events.filter { $0.start < end }.map {
+                Event(start: $0.start, length: min($0.length, end - $0.start), fault: $0.fault)
+            })
     }
 
     private static func sorted(_ events: [Event]) -> [Event] {
@@ -120,7 +131,7 @@ package struct FaultPlan: Sendable, Equatable {
 
     private static func draw(
         _ kind: FaultKind, _ start: Duration, _ length: Duration, _ nodeCount: Int,
-        _ generator: inout SeededGenerator
+        _ rates: FaultRates, _ generator: inout SeededGenerator
     ) -> [Event] {
         let node = generator.below(nodeCount)
         let other = (node + 1 + generator.below(max(1, nodeCount - 1))) % nodeCount
@@ -155,6 +166,13 @@ package struct FaultPlan: Sendable, Equatable {
                 .clockDrift(node, partsPerMillion: Int64(generator.below(2001)) - 1000))
         case .packetLoss:
             return one(.packetLoss(node, probability: generator.number(in: 0.05...0.3)))
+        case .readErrors, .writeErrors, .flippedReads, .misdirectedWrites:
+            guard let error = kind.diskError,
+                let machine = error.isCorruption ? rates.corruptingMachine : node
+            else { return [] }
+            // From 1/2 to 1/256: frequent errors stop a node at once, and rare ones reach further.
+            let probability = 1 / Double(2 << generator.below(8))
+            return one(.diskErrors(machine, error, probability: probability))
         }
     }
 

@@ -24,6 +24,24 @@ package enum FaultKind: String, Sendable, CaseIterable {
     case clockDrift
     /// Makes one machine lose a share of the packets that it sends and receives.
     case packetLoss
+    case readErrors
+    case writeErrors
+    case flippedReads
+    case misdirectedWrites
+
+    /// The error that the fault makes a disk commit, if it is such a fault.
+    package var diskError: DiskError? {
+        switch self {
+        case .readErrors: .failedRead
+        case .writeErrors: .failedWrite
+        case .flippedReads: .flippedRead
+        case .misdirectedWrites: .misdirectedWrite
+        case .crash, .powerCut, .crashDuringIO, .pause, .partition, .oneWayPartition, .isolation,
+            .clog, .swizzledClog, .resetConnections, .slowDisk, .fullDisk, .failedSync,
+            .wallClockJump, .clockDrift, .packetLoss:
+            nil
+        }
+    }
 }
 
 /// The cluster-wide rate of each kind of fault, and the baseline network and disk conditions.
@@ -43,6 +61,8 @@ package struct FaultRates: Sendable, Equatable {
 
     package var link = LinkConditions.local
     package var disk = DiskConditions()
+    /// The only machine whose disk may corrupt data; see `diskErrors`.
+    private(set) var corruptingMachine: Int?
     /// The rates in the order of `FaultKind.allCases`; `nil` disables a kind.
     private var rates = [Rate?](repeating: nil, count: FaultKind.allCases.count)
 
@@ -60,7 +80,8 @@ package struct FaultRates: Sendable, Equatable {
 
     /// Returns random rates in which each kind of fault is disabled with probability 0.5, because
     /// some bugs only show in its absence ("Swarm Testing", Groce et al. 2012). Where TigerBeetle's
-    /// simulator has the same fault, the ranges are taken from it.
+    /// simulator has the same fault, the ranges are taken from it. Disk errors are left to
+    /// `diskErrors`, because not every machine is promised to survive them.
     package static func swarm(_ generator: inout SeededGenerator) -> FaultRates {
         var rates = FaultRates()
         let shortest = Duration.microseconds(generator.below(5000))
@@ -69,11 +90,34 @@ package struct FaultRates: Sendable, Equatable {
             delay: shortest...(shortest + spread),
             lossProbability: generator.chance(0.5) ? generator.number(in: 0...0.1) : 0)
         rates.disk.syncTime = .microseconds(100)...(.microseconds(200 + generator.below(20_000)))
-        for kind in FaultKind.allCases where generator.chance(0.5) {
-            let seconds = generator.number(in: 5...60)
-            rates[kind] = Rate(every: .seconds(seconds), for: Self.defaultLength(of: kind))
+        for kind in FaultKind.allCases where kind.diskError == nil {
+            rates.enableAtRandom(kind, &generator)
         }
         return rates
+    }
+
+    /// Returns random rates of disk errors alone. Each kind is disabled with probability 0.5.
+    ///
+    /// - Parameter machine: The machine whose disk may also corrupt data, or `nil` for none. There
+    ///   is at most one, because a second could damage the last good copy before it is repaired.
+    package static func diskErrors(
+        corrupting machine: Int?, _ generator: inout SeededGenerator
+    ) -> FaultRates {
+        var rates = FaultRates()
+        rates.corruptingMachine = machine
+        for kind in FaultKind.allCases {
+            guard let error = kind.diskError, machine != nil || !error.isCorruption else {
+                continue
+            }
+            rates.enableAtRandom(kind, &generator)
+        }
+        return rates
+    }
+
+    private mutating func enableAtRandom(_ kind: FaultKind, _ generator: inout SeededGenerator) {
+        guard generator.chance(0.5) else { return }
+        let seconds = generator.number(in: 5...60)
+        self[kind] = Rate(every: .seconds(seconds), for: Self.defaultLength(of: kind))
     }
 
     private static func defaultLength(of kind: FaultKind) -> ClosedRange<Duration> {
@@ -84,6 +128,8 @@ package struct FaultRates: Sendable, Equatable {
         case .clog, .swizzledClog: .milliseconds(10)...(.seconds(5))
         case .resetConnections, .wallClockJump: .zero...(.zero)
         case .slowDisk, .fullDisk, .packetLoss: .seconds(1)...(.seconds(30))
+        case .readErrors, .writeErrors, .flippedReads, .misdirectedWrites:
+            .seconds(1)...(.seconds(15))
         case .clockDrift: .seconds(10)...(.seconds(60))
         }
     }

@@ -13,16 +13,15 @@ package struct DiskConditions: Sendable, Equatable {
     /// The probability that a sync fails with EIO. Its pages may or may not be durable, and as on
     /// Linux, a later successful sync does not write them again.
     package var syncFailureProbability = 0.0
-    /// The probability that a read fails with EIO.
-    package var readFailureProbability = 0.0
-    /// The probability that a write fails with EIO and changes nothing.
-    package var writeFailureProbability = 0.0
-    /// The probability that a read returns a flipped bit although the disk is intact.
-    package var bitFlipOnReadProbability = 0.0
-    /// The probability that a write lands on another block of the same file.
-    package var misdirectedWriteProbability = 0.0
+    private var errorProbabilities: [DiskError: Double] = [:]
     /// The probability that `OrderedStore.getIfCached` misses.
     package var uncachedLookupProbability = 0.2
 
     package init() {}
+
+    /// The probability that a read or write suffers an error.
+    package subscript(_ error: DiskError) -> Double {
+        get { self.errorProbabilities[error] ?? 0 }
+        set { self.errorProbabilities[error] = newValue }
+    }
 }

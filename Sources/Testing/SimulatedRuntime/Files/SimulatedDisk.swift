@@ -27,6 +27,13 @@ package final class SimulatedDisk: @unchecked Sendable {
     /// The number of operations so far, for choosing a crash point.
     package private(set) var operationCount = 0
 
+    /// The number of times that a process has met a `DiskError`.
+    package private(set) var errorCount = 0
+    /// Whether the current process has met one.
+    package private(set) var hasFailedProcess = false
+
+    /// Called with a line for the trace at each such error.
+    var onError: (String) -> Void = { _ in }
     var onCrashPoint: (CrashKind) -> Void = { _ in }
     /// Called before each step. Returns `false` if the machine crashed instead of taking it.
     var onStep: (MachineStep) -> Bool = { _ in true }
@@ -61,6 +68,7 @@ extension SimulatedDisk {
     /// Drops the process's locks and unflushed memory. Its file writes stay in the page cache.
     func processDied() {
         self.processGeneration += 1
+        self.hasFailedProcess = false
         self.crashPoint = nil
         self.tree.processDied(&self.generator)
     }
@@ -112,6 +120,22 @@ extension SimulatedDisk {
         if let step = operation.step, !self.onStep(step) { return false }
         if let cost = self.meteredCost { self.meteredCost = cost + self.time(of: operation) }
         return true
+    }
+
+    /// Whether a process's blocking work is running, and not a checker that inspects the disk.
+    var isInBlockingWork: Bool { self.meteredCost != nil }
+
+    /// Returns whether the current operation on `path` suffers `error`.
+    func draw(_ error: DiskError, in path: String) -> Bool {
+        guard self.generator.chance(self.conditions[error]) else { return false }
+        self.record(error, in: path)
+        return true
+    }
+
+    func record(_ error: DiskError, in path: String) {
+        self.errorCount += 1
+        self.hasFailedProcess = true
+        self.onError("disk error: \(error) in \(path)")
     }
 
     /// Returns whether the current sync fails.

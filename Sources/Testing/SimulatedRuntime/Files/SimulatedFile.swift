@@ -54,12 +54,11 @@ package final class SimulatedFile: File, @unchecked Sendable {
         into buffer: UnsafeMutableRawBufferPointer, _ body: (PagedContent) -> Int
     ) throws(FileError) -> Int {
         try self.begin(.read(sizeBytes: buffer.count), "pread")
-        let conditions = self.disk.conditions
-        if self.disk.generator.chance(conditions.readFailureProbability) {
+        if self.disk.draw(.failedRead, in: self.path) {
             throw SimulatedFileSystem.deviceError("pread", self.path)
         }
         let count = body(self.file.content)
-        if count > 0, self.disk.generator.chance(conditions.bitFlipOnReadProbability) {
+        if count > 0, self.disk.draw(.flippedRead, in: self.path) {
             let position = self.disk.generator.below(count)
             buffer[position] ^= 1 << UInt8(self.disk.generator.below(8))
         }
@@ -73,12 +72,11 @@ package final class SimulatedFile: File, @unchecked Sendable {
         bytes.reserveCapacity(buffers.reduce(0) { $0 + $1.count })
         for buffer in buffers { bytes.append(contentsOf: buffer) }
         try self.begin(.write(sizeBytes: bytes.count), "pwrite", changes: true)
-        let conditions = self.disk.conditions
-        if self.disk.generator.chance(conditions.writeFailureProbability) {
+        if self.disk.draw(.failedWrite, in: self.path) {
             throw SimulatedFileSystem.deviceError("pwrite", self.path)
         }
         var start = Int(offset)
-        if self.disk.generator.chance(conditions.misdirectedWriteProbability) {
+        if self.disk.draw(.misdirectedWrite, in: self.path) {
             let pages = Int(self.file.content.sizeBytes) / PagedContent.pageBytes
             start = start % PagedContent.pageBytes
             start += self.disk.generator.below(pages + 1) * PagedContent.pageBytes

@@ -9,6 +9,8 @@ package final class SimulatedNode: @unchecked Sendable {
     package struct Termination: Equatable, Sendable {
         package let status: Int32
         package let reason: String
+        /// Whether the process had met a `DiskError`.
+        package let followsDiskError: Bool
     }
 
     package let name: String
@@ -25,6 +27,8 @@ package final class SimulatedNode: @unchecked Sendable {
 
     /// The exits of the machine's processes, oldest first.
     package private(set) var terminations: [Termination] = []
+
+    var onExitAfterDiskError: () -> Void = {}
 
     private(set) var clock: NodeClock
     /// The index in `Simulator.nodes`.
@@ -81,6 +85,7 @@ package final class SimulatedNode: @unchecked Sendable {
     func discard() {
         self.process?.die()
         self.process = nil
+        self.onExitAfterDiskError = {}
         self.disk.discard()
     }
 
@@ -101,6 +106,7 @@ package final class SimulatedNode: @unchecked Sendable {
             case .powerCut: self.powerCut()
             }
         }
+        self.disk.onError = { [unowned self] in self.simulator.note(self.name, $0) }
         self.disk.onStep = { [unowned self] step in self.survives(step) }
         self.simulator.network.pathsChanged()
         return process
@@ -170,8 +176,11 @@ extension SimulatedNode {
     func terminated(_ environment: SimulatedEnvironment, status: Int32, reason: String) {
         guard environment.isAlive else { return }
         self.simulator.note(self.name, "exited with status \(status): \(reason)")
-        self.terminations.append(Termination(status: status, reason: reason))
+        let followsDiskError = self.disk.hasFailedProcess
+        self.terminations.append(
+            Termination(status: status, reason: reason, followsDiskError: followsDiskError))
         self.crash()
+        if followsDiskError { self.onExitAfterDiskError() }
         if !self.simulator.allowsTermination {
             self.simulator.fail(.terminated(node: self.name, status: status, reason: reason))
         }

@@ -10,6 +10,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
     static let blockBytes = 4096
 
     private let files: SimulatedFileSystem
+    private let directory: String
     private let medium: StoreMedium
     private let options: StoreOptions
     /// The index of each family in the medium.
@@ -20,7 +21,11 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
     /// Set after an I/O error. The disk's state is then unknown, so all later writes fail.
     private var isBroken = false
 
-    init(_ files: SimulatedFileSystem, _ medium: StoreMedium, _ options: StoreOptions) {
+    init(
+        _ files: SimulatedFileSystem, _ directory: String, _ medium: StoreMedium,
+        _ options: StoreOptions
+    ) {
+        self.directory = directory
         self.files = files
         self.medium = medium
         self.options = options
@@ -129,15 +134,15 @@ extension SimulatedStore {
     func beginRead() throws(StoreError) {
         try self.begin(.read(sizeBytes: Self.blockBytes))
         let disk = self.files.disk
-        if disk.generator.chance(disk.conditions.readFailureProbability) {
-            throw .device("read failed (EIO)")
-        }
+        guard disk.isInBlockingWork else { return }
+        if disk.draw(.failedRead, in: self.directory) { throw .device("read failed (EIO)") }
+        if disk.draw(.flippedRead, in: self.directory) { throw .corrupt("block checksum mismatch") }
     }
 
     /// Injects write errors, and throws if any write or sync has failed.
     private func beginChange() throws(StoreError) {
         let disk = self.files.disk
-        if disk.generator.chance(disk.conditions.writeFailureProbability) { self.isBroken = true }
+        if disk.draw(.failedWrite, in: self.directory) { self.isBroken = true }
         if self.isBroken { throw .device("a write failed (EIO)") }
     }
 

@@ -17,7 +17,7 @@ package struct SimulatedStoreFactory: StoreFactory {
         if medium.holderGeneration == self.files.generation {
             throw .device("the store in \(directory) is already open")
         }
-        return SimulatedStore(self.files, medium, options)
+        return SimulatedStore(self.files, directory, medium, options)
     }
 
     /// Returns the directory's existing store, or loads a checkpoint, or creates an empty store.

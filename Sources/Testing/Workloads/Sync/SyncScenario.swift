@@ -117,7 +117,7 @@ struct SyncScenario {
             .fullDisk(let machine, _):
             machine
         case .pause, .partition, .clog, .resetConnections, .slowDisk, .failedSync, .wallClockJump,
-            .clockDrift, .packetLoss:
+            .clockDrift, .packetLoss, .diskErrors:
             nil
         }
     }
