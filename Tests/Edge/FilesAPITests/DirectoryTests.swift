@@ -77,6 +77,7 @@ import Testing
             try await ada.get("policy").has(["directory": false, "require_two_factor": false])
             expectEqual(try await Self.find("schm", by: ben), [])
             expectEqual(try await Self.find("", by: ben), ["crew"])
+            expectEqual(try await Self.find("Board", by: ben), ["board"])
             expectEqual(try await Self.find("anna@example.org", by: ben), ["anna.schmidt"])
             try await ben.get("directory?q=anna.schmidt").list("results")[0].has(["email": ""])
             expectEqual(try await Self.find("schm", by: ada), ["anna.schmidt"])

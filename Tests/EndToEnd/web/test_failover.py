@@ -1,8 +1,10 @@
 """The web app continues at another edge, without a reload, when the node that served it fails."""
 
+import json
 import os
 import re
 import signal
+import urllib.request
 import zipfile
 
 import pytest
@@ -55,6 +57,9 @@ def test_uploads_and_an_open_dialog_survive_a_killed_node(own_cluster, visit, si
 
 
 def test_uploads_move_to_another_edge_when_a_node_hangs(own_cluster, sign_in):
+    # The page may contact only the edges that are known when it loads.
+    edges = own_cluster.url(2) + "/ui/edges.json"
+    wait_for("all edges are known", lambda: len(json.load(urllib.request.urlopen(edges, timeout=10))) >= 4)
     ada = sign_in(own_cluster.add_user().at(2), allow=NETWORK_ERRORS)
     wait_for("the list of edges", lambda: ada.page.evaluate(
         "performance.getEntriesByType('resource').some(({name}) => name.endsWith('/edges.json'))"))

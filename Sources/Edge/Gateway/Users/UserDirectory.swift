@@ -139,7 +139,8 @@ package final class UserDirectory: Sendable {
     private func entry(_ text: String, deadline: Instant) async throws(Refusal) -> Entry? {
         guard let account = try await self.account(text, deadline: deadline) else { return nil }
         if let user = account.user { return user.isDisabled ? nil : Entry(user) }
-        let team = try await self.find(TeamQuery(account.name), deadline: deadline)
+        guard let name = UserName(text.lowercased()) else { return nil }
+        let team = try await self.find(TeamQuery(name), deadline: deadline)
         return team.flatMap { $0.isRemoved ? nil : Entry($0) }
     }
 
