@@ -6,6 +6,7 @@
 import IORuntime
 import Settings
 import Simulation
+import Workloads
 
 @main
 enum HoldfastSimulate {
@@ -26,6 +27,7 @@ enum HoldfastSimulate {
           --nodes N        the number of nodes: 1, or at least 3 (default: the seed
                            chooses); seeds that change voters add a spare
           --minutes M      virtual minutes of workload and faults (default: half a minute)
+          --workload NAME  only one of \(Workloads.all.map { $0.name }.joined(separator: ", "))
           --trace          print the trace to standard error
           --jobs N         the number of worker processes (default: one per processor)
 

@@ -23,7 +23,8 @@ struct ScenarioRuns {
     private let workers: WorkerProcesses
 
     init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
-        for name in ["nodes", "minutes", "seconds", "sync"] where options.isGiven(name) {
+        for name in ["nodes", "minutes", "seconds", "sync", "workload"] where options.isGiven(name)
+        {
             throw UsageError(reason: "option '--\(name)' cannot be used with --scenario")
         }
         let name = options.value("scenario") ?? "all"

@@ -40,9 +40,16 @@ struct SeedRuns {
             settings.span = .seconds(Int64(minutes) * 60)
             inherited += ["--minutes", String(minutes)]
         }
+        if let name = options.value("workload") {
+            settings.workloads = Workloads.all.filter { $0.name == name }
+            guard !settings.workloads.isEmpty else {
+                throw UsageError(reason: "unknown workload '\(name)'")
+            }
+            inherited += ["--workload", name]
+        }
         if options.flag("sync") {
-            guard !options.isGiven("nodes") else {
-                throw UsageError(reason: "option '--nodes' can't be used with --sync")
+            for name in ["nodes", "workload"] where options.isGiven(name) {
+                throw UsageError(reason: "option '--\(name)' can't be used with --sync")
             }
             self.syncSpan = options.isGiven("minutes") ? settings.span : SyncRun.defaultSpan
             inherited.append("--sync")
