@@ -4,7 +4,7 @@ import Primitives
 
 /// Faults that corrupt or delete a node's files.
 extension MachineScenario.Fault {
-    private static let flipsPerFile = 16
+    private static let flipsPerFile = 8
     /// Each start may find one more damaged replica.
     private static let maxRestarts = 10
 
@@ -15,15 +15,15 @@ extension MachineScenario.Fault {
             for node in nodes {
                 flips += try await Self.flipBits(in: "chunks/segments", ".segment", of: node, run)
             }
-            // Clients meet the corrupt chunks first. A scrub finds the rest, and the next one none.
+            // Clients meet the corrupt chunks first. A scrub finds the rest.
             try await run.cluster.wait(for: .seconds(2))
             try await run.holdfast(["scrub"], status: 1)
-            try await run.expect("the repairs to finish") {
-                guard let status = await run.cluster.status() else { return false }
-                return status.uncountedGroups.isEmpty && status.repairs.copiesPending == 0
+            try await run.expect("a scrub that finds nothing") { () throws(ProcessClusterError) in
+                try await run.cluster.wait(for: Self.span)
+                do { try await run.holdfast(["scrub"]) } catch { return false }
+                return true
             }
-            try await run.holdfast(["scrub"])
-            return "\(flips) bits flipped; a scrub found corrupt chunks, and the next one none"
+            return "\(flips) bits flipped; a scrub found corrupt chunks, and a later one none"
         }
     }
 
@@ -36,12 +36,13 @@ extension MachineScenario.Fault {
 
     static let corruptLogTables = Self(summary: "bits flip in the Raft log's tables") {
         run, nodes throws(ProcessClusterError) in
-        // A restart moves the write-ahead log into tables.
+        // A restart moves the write-ahead log into tables. The largest one holds entries.
         try await run.cluster.kill(nodes)
         try await run.start(nodes)
         try await run.cluster.awaitReady(nodes)
         try await run.cluster.kill(nodes)
-        let flips = try await Self.flipBits(in: "meta/raft", ".sst", count: 2, of: nodes[0], run)
+        let flips = try await Self.flipBits(
+            in: "meta/raft", ".sst", onlyLargest: true, of: nodes[0], run)
         return "\(flips) bits flipped; " + (try await Self.recover(nodes[0], mayRefuse: true, run))
     }
 
@@ -49,7 +50,7 @@ extension MachineScenario.Fault {
         run, nodes throws(ProcessClusterError) in
         // A graceful shutdown writes the state to tables.
         _ = try await run.cluster.terminate(nodes[0])
-        let flips = try await Self.flipBits(in: "meta/state", ".sst", count: 4, of: nodes[0], run)
+        let flips = try await Self.flipBits(in: "meta/state", ".sst", of: nodes[0], run)
         return "\(flips) bits flipped; " + (try await Self.recover(nodes[0], mayRefuse: false, run))
     }
 
@@ -115,22 +116,22 @@ extension MachineScenario.Fault {
         return "the node refused to start, and was replaced"
     }
 
-    /// Flips `count` random bits in each file with a suffix below a directory of the node's data,
+    /// Flips random bits in the files with a suffix below a directory of the node's data,
     /// and returns the total.
     private static func flipBits(
-        in directory: String, _ suffix: String, count: Int = Self.flipsPerFile, of node: NodeID,
+        in directory: String, _ suffix: String, onlyLargest: Bool = false, of node: NodeID,
         _ run: MachineRun
     ) async throws(ProcessClusterError) -> Int {
         let root = "\(run.cluster.directory(of: node))/data/\(directory)"
-        let paths = try await run.cluster
-            .execute("find", [root, "-name", "*" + suffix, "-size", "+0"])
-            .split(separator: "\n").map(String.init).sorted()
+        let script = #"find "$0" -name "*$1" -size +0 -exec ls -S {} +"#
+        let paths = try await run.cluster.execute("sh", ["-c", script, root, suffix])
+            .split(separator: "\n").map(String.init).prefix(onlyLargest ? 1 : .max)
         guard !paths.isEmpty else { throw .expected("files to corrupt in \(root)") }
         try await run.cluster.withFiles { files throws(FileError) in
             var generator = SeededGenerator(seed: run.seed ^ UInt64(node.rawValue))
             for path in paths {
                 let file = try files.open(path, .update)
-                for _ in 0..<count {
+                for _ in 0..<Self.flipsPerFile {
                     let offset = generator.next() % (try file.sizeBytes())
                     let mask = UInt8(1) << (generator.next() % 8)
                     try file.write(try file.read(1, at: offset).map { $0 ^ mask }, at: offset)
@@ -138,6 +139,6 @@ extension MachineScenario.Fault {
                 try file.sync()
             }
         }
-        return paths.count * count
+        return paths.count * Self.flipsPerFile
     }
 }

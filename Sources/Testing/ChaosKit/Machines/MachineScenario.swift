@@ -41,6 +41,7 @@ package struct MachineScenario: Sendable {
             mechanism: FaultLibrary.self,
             faults: [
                 .slowSyncs(milliseconds: 200, nodeCount: 1),
+                .slowSyncs(milliseconds: 700, nodeCount: 1),
                 .slowSyncs(milliseconds: 3000, nodeCount: 1),
                 .slowSyncs(milliseconds: 1000, nodeCount: 2),
                 .slowSyncs(milliseconds: 100, nodeCount: 5),
