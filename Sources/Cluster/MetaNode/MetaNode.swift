@@ -304,7 +304,7 @@ package actor MetaNode {
                 self.groups[group]?.waiters.giveUp(ticket)
             }
         case .written(let done):
-            self.logQueue.isWriting = false
+            self.logQueue.writeEnded(at: self.environment.now)
             for (group, token, messages) in done {
                 self.queue(messages, in: group)
                 self.step(group, .persisted(token))

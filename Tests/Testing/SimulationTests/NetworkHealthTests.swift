@@ -61,6 +61,19 @@ struct NetworkHealthTests {
         }
     }
 
+    @Test func `a leader whose disk is slow hands over, and doesn't take over again`() throws {
+        try Testbed().run { testbed in
+            try await testbed.simulator.loop.sleep(for: .seconds(15))
+            let slow = try await testbed.leader()
+            let edges = [testbed.others(than: slow)[0]]
+            let elections = try testbed.electionsWon(by: slow)
+            slow.disk.conditions.syncTime = .seconds(3)...(.seconds(3))
+            _ = try await testbed.latencies(through: edges, for: .seconds(25))
+            #expect(try await testbed.leader() !== slow)
+            #expect(try testbed.electionsWon(by: slow) == elections)
+        }
+    }
+
     enum Trouble: CaseIterable {
         case lossyFollower, slowNetwork, slowDisks
     }

@@ -24,7 +24,7 @@ extension MetaNode {
             if self.rebuildIfLogDiverged(driver) || self.handOverIfFenced(driver)
                 || self.changeMembersIfDue(driver)
                 || self.handOverForClock(driver) || self.handOverForDiskSpace(driver)
-                || self.handOverForPacketLoss(driver)
+                || self.handOverForPacketLoss(driver) || self.handOverForSlowDisk(driver, at: now)
             {
                 continue
             }
@@ -36,7 +36,9 @@ extension MetaNode {
 
     func setCandidacy(of group: GroupID) {
         guard let driver = self.groups[group] else { return }
-        let isReluctant = self.clockWatch.isOff || self.links.mustYield || self.phase == .draining
+        let isReluctant =
+            self.clockWatch.isOff || self.links.mustYield || self.phase == .draining
+            || self.logQueue.isSlow(at: self.environment.now)
         let candidacy: Candidacy = driver.isFenced ? .barred : isReluctant ? .reluctant : .eager
         self.step(group, .candidacy(candidacy))
     }
@@ -116,6 +118,21 @@ extension MetaNode {
         else { return false }
         self.logger.info(
             "transferring leadership because of packet loss",
+            ["group": "\(driver.group)", "to": "\(successor)"])
+        self.post(.transfer(driver.group, to: successor))
+        return true
+    }
+
+    /// Transfers leadership if this node's log writes are slow. A voter whose own are slow declines
+    /// to take over. Returns whether a transfer started.
+    private func handOverForSlowDisk(_ driver: GroupDriver, at now: Instant) -> Bool {
+        guard self.logQueue.isSlow(at: now), driver.replica.role == .leader,
+            let successor = driver.successor(where: {
+                self.disk.hasFreeSpace($0.node) && driver.audit.isConsistent($0.node)
+            })
+        else { return false }
+        self.logger.warning(
+            "transferring leadership because the disk is slow",
             ["group": "\(driver.group)", "to": "\(successor)"])
         self.post(.transfer(driver.group, to: successor))
         return true

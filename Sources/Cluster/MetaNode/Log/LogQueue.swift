@@ -4,9 +4,15 @@ import Primitives
 
 /// The changes queued for the next synced write of the log.
 struct LogQueue {
+    /// A write that takes this long outlasts a caller's attempt at a command.
+    private static let slowWrite = Duration.seconds(1)
+    /// How long the disk counts as slow after such a write.
+    private static let slowPeriod = Duration.seconds(10)
+
     var writes: [(group: GroupID, write: LogWrite)] = []
-    /// Whether a write is in flight. Everything queued meanwhile shares the next one.
-    var isWriting = false
+    /// When the write in flight began, if any. Everything queued meanwhile shares the next one.
+    var writingSince: Instant?
+    private var slowUntil: Instant?
     var truncations: [(group: GroupID, through: LogAnchor)] = []
     /// Metadata changes of halted groups.
     var rowChanges: [RowChange] = []
@@ -16,6 +22,17 @@ struct LogQueue {
 
     var isEmpty: Bool {
         self.writes.isEmpty && self.truncations.isEmpty && self.rowChanges.isEmpty
+    }
+
+    /// Returns whether the write in flight is slow, or a recent one was.
+    func isSlow(at now: Instant) -> Bool {
+        self.writingSince.map { now - $0 >= Self.slowWrite } == true
+            || self.slowUntil.map { now < $0 } == true
+    }
+
+    mutating func writeEnded(at now: Instant) {
+        guard let began = self.writingSince.take(), now - began >= Self.slowWrite else { return }
+        self.slowUntil = now + Self.slowPeriod
     }
 
     /// Fails the queued changes at shutdown.

@@ -10,7 +10,7 @@ import Wire
 extension MetaNode {
     /// Writes one synced batch for all groups, unless a write is already in flight.
     func writeIfIdle() {
-        guard !self.logQueue.isWriting, !self.logQueue.isEmpty else { return }
+        guard self.logQueue.writingSince == nil, !self.logQueue.isEmpty else { return }
         var batch = WriteBatch()
         var done: [(group: GroupID, token: WriteToken, messages: [Outgoing])] = []
         var taken = 0
@@ -39,7 +39,7 @@ extension MetaNode {
             change.add(to: &batch, &driver.metadata)
         }
         let changed = changes.map(\.done)
-        self.logQueue.isWriting = true
+        self.logQueue.writingSince = self.environment.now
         self.disk.wrote(batch.sizeBytes)
         let finished = done
         let synced = batch
