@@ -97,6 +97,14 @@ struct ChunkIndex: Sendable {
     }
 
     /// Returns the position before which every record is indexed.
+    /// Reads every row, so that the store verifies all of its blocks.
+    func verify() throws(StoreError) {
+        for family in Self.options.families {
+            let cursor = self.store.scan(family, .all)
+            while try cursor.next() != nil {}
+        }
+    }
+
     func watermark() throws(StoreError) -> Position {
         guard let value = try self.store.get(Self.metadata, Self.watermarkKey) else {
             return .start

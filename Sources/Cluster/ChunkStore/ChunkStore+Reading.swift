@@ -122,7 +122,11 @@ extension ChunkStore {
                         sealedBytes: $0.location.sealedBytes)
                 }
             }
-        } catch { throw .index("\(error)") }
+        } catch {
+            // Scrubs and scans would never get past this block. The next start rebuilds the index.
+            if case .corrupt = error { await self.diskFailed("index: \(error)") }
+            throw .index("\(error)")
+        }
     }
 
     /// Returns the chunks among `names` that the store does not have.

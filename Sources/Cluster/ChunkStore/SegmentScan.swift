@@ -22,7 +22,7 @@ import Primitives
 struct SegmentScan {
     let files: SegmentFiles
     let index: ChunkIndex
-    /// Set if a sync has failed since the last start.
+    /// Set if the disk has failed since the last start.
     var bypassesPageCache = false
 
     /// The number of records per index batch.
@@ -58,6 +58,10 @@ struct SegmentScan {
 
     func run() throws(Failure) -> Findings {
         var findings = Findings()
+        if self.bypassesPageCache {
+            // The last process may have stopped at a corrupt block. The caller then rebuilds.
+            try Failure.onIndex { () throws(StoreError) in try self.index.verify() }
+        }
         var numbers = try Failure.onFiles { () throws(FileError) in try self.files.numbers() }
         var usages = try Failure.onIndex { () throws(StoreError) in try self.index.usages() }
         findings.watermark = try Failure.onIndex { () throws(StoreError) in

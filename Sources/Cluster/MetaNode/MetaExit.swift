@@ -50,7 +50,8 @@ struct MetaExit: Sendable {
                 status: MetaSettings.diskFullStatus,
                 reason: "\(place) could not be written: \(error); nothing acknowledged is lost: "
                     + "free some disk space, then restart the node")
-        case .device, .corrupt, .misuse, .aborted:
+        case .corrupt: .damaged("\(place): \(error)")
+        case .device, .misuse, .aborted:
             Self(
                 status: MetaSettings.logFailureStatus,
                 reason: "\(place) could not be written: \(error); the disk's contents are "

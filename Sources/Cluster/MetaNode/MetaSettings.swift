@@ -21,6 +21,8 @@ package struct MetaSettings: Sendable {
     package var bootstrap: Bootstrap?
     /// The first user of a new cluster.
     package var administrator: CreateUser?
+    /// Whether the previous process ended with a disk failure. States are then read in full.
+    package var isAfterDiskFailure = false
 
     /// The length of a Raft tick.
     package var tickPeriod: Duration = .milliseconds(20)

@@ -71,7 +71,8 @@ package final class Node: Sendable {
         let access = ObjectAccess(
             startup.options.access, environment: startup.environment, cluster: cluster,
             registry: startup.registry, logger: startup.logger)
-        let meta = try await startup.openMeta(peers: peers, cluster)
+        let meta = try await startup.openMeta(
+            peers: peers, cluster, isAfterDiskFailure: failure != nil)
         if let meta {
             cluster.use(meta)
             await startup.watchMasterKeys(of: meta)

@@ -15,7 +15,7 @@ import Telemetry
 /// Opens the roles. Each function returns `nil` if the node doesn't have that role.
 extension NodeStartup {
     func openMeta(
-        peers: any Peers, _ cluster: ClusterClient
+        peers: any Peers, _ cluster: ClusterClient, isAfterDiskFailure: Bool
     ) async throws(NodeError) -> MetaNode? {
         guard self.configuration.roles.contains(.meta), let keys = self.identity.masterKeys
         else {
@@ -33,6 +33,7 @@ extension NodeStartup {
             preferredLeaders: Dictionary(preferred, uniquingKeysWith: { first, _ in first }),
             bootstrap: self.identity.bootstrap)
         settings.administrator = self.identity.administrator
+        settings.isAfterDiskFailure = isAfterDiskFailure
         settings.log = self.options.log
         settings.sweep = self.options.sweep
         settings.slotMoves = self.options.slotMoves

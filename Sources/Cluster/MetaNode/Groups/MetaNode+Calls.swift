@@ -215,6 +215,9 @@ extension MetaNode {
             return .success(.answer(answer, applied: reached))
         }
         let answer = await self.read(query, from: state, reached: reached)
+        if case .failure(.corrupt) = answer {
+            self.spawn { meta in await meta.comparison.verify(state, on: meta) }
+        }
         guard case .failure = answer, let current = self.states[state.group],
             current.generation > state.generation,
             current.feed.through ?? .zero >= reached

@@ -1,6 +1,7 @@
 import ClusterClient
 import Consensus
 import IORuntime
+import OrderedStorage
 import Primitives
 import Synchronization
 import Telemetry
@@ -12,6 +13,8 @@ import Telemetry
 final class ReplicaComparison: Sendable {
     /// The fenced groups, readable from any thread.
     private let fenced = Mutex<Set<GroupID>>([])
+    /// The groups whose states are being verified, or just were.
+    private let verified = Mutex<Set<GroupID>>([])
     private let counters: MetaCounters
     private let logger: Logger
 
@@ -94,13 +97,38 @@ final class ReplicaComparison: Sendable {
 
     // MARK: Fencing
 
-    private func fence(_ driver: GroupDriver, at index: LogIndex, on meta: isolated MetaNode) {
+    /// The minimum time between two verifications of a state.
+    private static let verificationPause: Duration = .seconds(5)
+
+    /// Reads a state in full after a query met corrupt data, and fences it if a block is corrupt.
+    /// The query's error alone proves too little: a row that doesn't decode is the same on every
+    /// replica. A sole voter keeps its state, because nothing could replace it.
+    func verify(_ state: GroupState, on meta: isolated MetaNode) async {
+        let group = state.group
+        guard meta.groups[group]?.replica.members.voters != [meta.node],
+            self.verified.withLock({ $0.insert(group).inserted })
+        else { return }
+        defer { self.verified.withLock { _ = $0.remove(group) } }
+        let reason = await meta.environment.blocking(.scan) { () -> String? in
+            do throws(StoreError) { return try state.findCorruption() } catch { return nil }
+        }
+        if let reason, let driver = meta.groups[group], driver.state.generation == state.generation
+        {
+            self.fence(driver, because: "is corrupt (\(reason))", at: driver.applied, on: meta)
+        }
+        do { try await meta.loop.sleep(for: Self.verificationPause) } catch { return }
+    }
+
+    private func fence(
+        _ driver: GroupDriver, because reason: String = "differs from the majority",
+        at index: LogIndex, on meta: isolated MetaNode
+    ) {
         guard !driver.isFenced else { return }
         driver.isFenced = true
         self.fenced.withLock { _ = $0.insert(driver.group) }
         self.counters.fences.add()
         self.logger.error(
-            "local state differs from the majority; replica fenced",
+            "local state \(reason); replica fenced",
             ["group": "\(driver.group)", "index": "\(index)"])
         meta.setCandidacy(of: driver.group)
         driver.waiters.giveUpAll()

@@ -73,6 +73,9 @@ extension MetaNode {
                 switch error {
                 case .damaged(let group, let reason):
                     await self.stop(for: .damaged("group \(group): \(reason)"))
+                case .store(.corrupt(let reason)):
+                    // A retry would fail too, and the follower would never catch up.
+                    await self.stop(for: .damaged("group \(group): \(reason)"))
                 case .store(let failure):
                     self.logger.warning(
                         "cannot read the Raft log", ["group": "\(group)", "reason": "\(failure)"])

@@ -108,6 +108,17 @@ private struct FoundState {
         }
         do throws(RaftLogTables.Failure) {
             let applied = try state.durablyApplied()
+            // Otherwise the replay would stop at the same corrupt block as the last process. A sole
+            // voter keeps its state, because nothing could replace it.
+            if settings.isAfterDiskFailure,
+                try (state.configuration() ?? settings.firstConfiguration).voters != [settings.node]
+            {
+                let found: String?
+                do throws(StoreError) { found = try state.findCorruption() } catch {
+                    throw .store(error)
+                }
+                if let found { throw .damaged(group: group, found) }
+            }
             (self.state, self.applied, self.error) = (state, applied, nil)
         } catch {
             switch error {

@@ -7,7 +7,9 @@ package enum DiskError: Sendable, CaseIterable {
     /// A read returns a flipped bit although the disk is intact. An ordered store notices by its
     /// checksums, and reports corruption.
     case flippedRead
-    /// A write lands on another block of the same file.
+    /// A write lands on another block of the same file. In an ordered store, one of the written
+    /// pairs is corrupt from then on. A logged store suffers this only in its first family: the
+    /// Raft log's others hold votes, and a node that loses one must be replaced.
     case misdirectedWrite
 
     /// Whether the disk reports success, so that only checksums can tell.

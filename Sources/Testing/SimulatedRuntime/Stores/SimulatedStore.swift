@@ -45,6 +45,13 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
         self.medium.write(
             batch.changes.map { (position: self.positions[$0.family.index], change: $0) })
         self.files.disk.tree.storeChanged(fromBytes: before, toBytes: self.medium.sizeBytes)
+        if self.files.disk.draw(.misdirectedWrite, in: self.directory),
+            case .put(let family, let key, let value)? = self.files.disk.generator.pick(
+                batch.changes),
+            !self.options.isLogged || family.index == 0
+        {
+            self.medium.corruptPairs[key] = value
+        }
         if durability == .synced { try self.sync(sizeBytes: batch.sizeBytes) }
     }
 
@@ -60,13 +67,13 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
     package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         let position = try self.position(of: family)
         try self.beginRead()
-        return self.medium.current[position].map[key]
+        return try self.verified(key, self.medium.current[position].map[key])
     }
 
     package func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
         self.files.confine()
         guard self.files.isAlive, !self.isClosed, self.options.families.contains(family),
-            !self.files.drawUncachedLookup()
+            !self.files.drawUncachedLookup(), self.medium.corruptPairs[key] == nil
         else { return .unknown }
         let value = self.medium.current[self.positions[family.index]].map[key]
         return value.map { .found($0) } ?? .absent
@@ -75,7 +82,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
     package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         let position = try self.position(of: family)
         try self.beginRead()
-        return self.medium.durable[position].map[key]
+        return try self.verified(key, self.medium.durable[position].map[key])
     }
 
     package func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
@@ -139,6 +146,15 @@ extension SimulatedStore {
         if disk.draw(.flippedRead, in: self.directory) { throw .corrupt("block checksum mismatch") }
     }
 
+    /// Returns a value that was read, unless its block is corrupt.
+    func verified(_ key: [UInt8], _ value: [UInt8]?) throws(StoreError) -> [UInt8]? {
+        let disk = self.files.disk
+        guard let corrupt = self.medium.corruptPairs[key], corrupt == value, disk.isInBlockingWork
+        else { return value }
+        disk.record(.misdirectedWrite, in: self.directory)
+        throw .corrupt("block checksum mismatch")
+    }
+
     /// Injects write errors, and throws if any write or sync has failed.
     private func beginChange() throws(StoreError) {
         let disk = self.files.disk
@@ -172,7 +188,7 @@ private final class SimulatedSnapshot: OrderedSnapshot, @unchecked Sendable {
     func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.options.check(family)
         try self.store.beginRead()
-        return self.maps[family.index][key]
+        return try self.store.verified(key, self.maps[family.index][key])
     }
 
     func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
@@ -212,7 +228,8 @@ private final class SimulatedCursor: OrderedCursor {
             try self.store.beginRead()
         }
         self.pairsUntilRead -= 1
-        return self.cursor.next().map { KeyValue(key: $0.key, value: $0.value) }
+        guard let (key, value) = self.cursor.next() else { return nil }
+        return try self.store.verified(key, value).map { KeyValue(key: key, value: $0) }
     }
 
     func seek(_ key: [UInt8]) {

@@ -13,6 +13,8 @@ final class StoreMedium {
     private(set) var current: [SortedPairs]
     private(set) var durable: [SortedPairs]
     private var pending: [ResolvedBatch] = []
+    /// The pairs that cannot be read, because their write was misdirected.
+    var corruptPairs: [[UInt8]: [UInt8]] = [:]
 
     /// Whether the store was last opened with a write-ahead log.
     private(set) var isLogged = true
