@@ -57,7 +57,7 @@ enum HoldfastSimulate {
         flags: ["trace", "every-step", "sync"],
         values: [
             "seed", "seeds", "nodes", "minutes", "jobs", "scenario", "sample", "at", "seconds",
-            "list",
+            "list", "workload",
         ])
 
     static func main() {
