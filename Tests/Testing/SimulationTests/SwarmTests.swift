@@ -33,6 +33,20 @@ struct SwarmTests {
             Set(plans.flatMap { $0.permanentFaults.map(\.fault) }) == Set(PermanentFault.allCases))
     }
 
+    @Test(arguments: DiskError.allCases)
+    func `seeds plan every disk error, and corrupt only one disk of five or more`(kind: DiskError) {
+        var count = 0
+        for plan in Self.plans(1...200) {
+            for event in plan.faults.events {
+                guard case .diskErrors(let machine, kind, _) = event.fault else { continue }
+                count += 1
+                guard kind.isCorruption else { continue }
+                #expect(machine == plan.corruptingDisk && plan.cluster.nodeCount >= 5)
+            }
+        }
+        #expect(count > 0)
+    }
+
     @Test func `a single node keeps its vote`() {
         var settings = SimulationSettings()
         settings.nodeCount = 1
