@@ -67,7 +67,8 @@ let all: [Target] = [
     system("CUTF8Proc", apt: "libutf8proc-dev"),
     shim("CLinux"),
     shim("CChecksum"),
-    shim("CSimulation"),
+    shim("CHooks"),
+    shim("CSimulation", "CHooks"),
     shim("CThumbnail"),
     shim("CRocksDBShim", "CRocksDB", links: ["rocksdb", "stdc++"]),
     shim("COpenSSLShim", "COpenSSL", links: ["ssl", "crypto"]),
@@ -86,7 +87,7 @@ let all: [Target] = [
         exclude: ["bundle"]),
 
     module("Sources/Base/OrderedStorage", "Primitives"),
-    module("Sources/Base/Primitives", "CChecksum CUTF8Proc"),
+    module("Sources/Base/Primitives", "CChecksum CHooks CUTF8Proc"),
     module("Sources/Base/Telemetry", "Primitives"),
     module("Sources/Base/Wire", "Primitives"),
 
@@ -250,7 +251,7 @@ let all: [Target] = [
     module("Sources/Testing/Linearizability", "Formats Primitives"),
     module(
         "Sources/Testing/SimulatedRuntime",
-        "CSimulation Cryptography IORuntime OrderedStorage Primitives"),
+        "CHooks CSimulation Cryptography IORuntime OrderedStorage Primitives"),
     module(
         "Sources/Testing/Simulation",
         """

@@ -106,7 +106,7 @@ package actor ChunkStore {
         let isWithin =
             self.waitingBytes == 0
             || self.waitingBytes + bytes <= self.settings.intakeBudgetBytes
-        guard isWithin, !self.isClosing else {
+        guard isWithin, !self.isClosing, !RarePath.storeOverloaded.isForced else {
             self.counters.refusedOverloaded.add()
             return .overloaded
         }

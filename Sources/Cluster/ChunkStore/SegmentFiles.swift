@@ -76,7 +76,7 @@ final class SegmentFiles: Sendable {
         self.open.withLock { open in
             // If two callers open a file at once, only one handle is cached.
             if open.files.updateValue(file, forKey: number) == nil { open.order.append(number) }
-            if open.order.count > Self.maxOpen {
+            if open.order.count > Self.maxOpen || RarePath.segmentFileEvicted.isForced {
                 open.files[open.order.removeFirst()] = nil
             }
         }

@@ -47,7 +47,7 @@ extension SegmentWriter {
         _ bytes: UInt64, for purpose: Purpose, _ space: inout FreeSpace, _ syncs: inout UInt64
     ) throws(WriteError) -> Bool {
         if let current = self.current, current.offset > 0,
-            current.offset + bytes > self.limits.segmentBytes
+            current.offset + bytes > self.limits.segmentBytes || RarePath.earlySegmentEnd.isForced
         {
             try self.endSegment()
             syncs += 1

@@ -122,7 +122,9 @@ struct SegmentWriter: Sendable {
             }
             guard !edit.isEmpty else { return .done(result) }
             // Without a current segment, all writes went to one that is already closed and synced.
-            if let current = result.writer.current, result.writer.end != self.end {
+            if let current = result.writer.current, result.writer.end != self.end,
+                !PlantedBug.unsyncedChunk.isPlanted
+            {
                 try WriteError.onFiles { () throws(FileError) in try current.file.sync() }
                 result.syncs += 1
             }

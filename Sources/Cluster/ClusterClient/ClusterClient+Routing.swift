@@ -52,6 +52,9 @@ extension ClusterClient {
             let response: PeerResponse
             do throws(CallError) {
                 response = try await self.call(route, request, deadline: end)
+                if RarePath.leaderResponseLost.isForced {
+                    throw .deadlineExceeded(mayHaveRun: true)
+                }
             } catch {
                 onError(error)
                 self.state.withLock { $0.routes.failed(route, for: group) }

@@ -90,7 +90,7 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
             return false
         }
         // Values read before a reset are dropped lazily, on lookup.
-        for name in invalidated {
+        for name in invalidated where !PlantedBug.ignoreInvalidation.isPlanted {
             let key = Key(group: group, hash: name.hash)
             // A value that was read after the invalidating entry stays valid.
             if let entry = self.entries.peek(key), entry.knownAt < name.index {
@@ -158,7 +158,8 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
         readAt: LogIndex, sizeBytes: Int
     ) -> Bool {
         var state = self.groups[group] ?? Group()
-        guard state.history.admits(hashes, readAt: readAt) else { return false }
+        guard state.history.admits(hashes, readAt: readAt), !RarePath.cacheFillRefused.isForced
+        else { return false }
         let key = Key(group: group, hash: hashes.name)
         // Nothing has invalidated the name since, so the value is also valid at the last known
         // index.

@@ -66,7 +66,9 @@ package struct InvalidationRing: Sendable {
     /// nothing new. An update contains as many whole entries as fit.
     package func invalidations(after: LogIndex) -> InvalidationUpdate? {
         guard after < self.through else { return nil }
-        guard after >= self.floor else { return .reset(self.through) }
+        guard after >= self.floor, !RarePath.invalidationReset.isForced else {
+            return .reset(self.through)
+        }
         let first = self.first(after: after)
         var end = first
         while end < self.invalidated.count {

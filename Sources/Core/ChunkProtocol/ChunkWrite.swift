@@ -102,7 +102,9 @@ package struct ChunkWrite: Sendable {
         guard self.outcome == .undecided else { return }
         let holders = self.holders.sorted()
         let possible = holders.count + self.waiting.count + self.untried.count
-        if holders.count >= self.copies {
+        if holders.count >= self.copies
+            || !holders.isEmpty && PlantedBug.acknowledgeOneCopy.isPlanted
+        {
             self.outcome = .durable(
                 holders: holders, standIns: holders.filter { !self.homes.contains($0) })
         } else if possible < self.copies {

@@ -75,7 +75,7 @@ extension RaftReplica {
     private mutating func tickAsLeader() {
         if self.electionTimer.elapsedTicks >= self.settings.electionTicks {
             self.electionTimer.elapsedTicks = 0
-            guard self.checkQuorum() else {
+            guard self.checkQuorum(), !RarePath.leaderStepsDown.isForced else {
                 self.becomeFollower(in: self.term, of: nil)
                 return
             }
@@ -127,7 +127,8 @@ extension RaftReplica {
                 attempt * jitter + 1 + draw(below: jitter * (attempt + 1))
         } else {
             let ticks = self.settings.electionTicks
-            self.electionTimer.timeoutTicks = ticks + 1 + draw(below: ticks)
+            self.electionTimer.timeoutTicks =
+                ticks + 1 + (RarePath.shortElectionTimeout.isForced ? 0 : draw(below: ticks))
         }
     }
 
@@ -254,12 +255,16 @@ extension RaftReplica {
 
     // MARK: Voting
 
+    private func isUpToDate(_ request: VoteRequest) -> Bool {
+        request.last >= self.minCandidatePosition || PlantedBug.voteForStaleLog.isPlanted
+    }
+
     /// Tells the sender whether it would get this replica's vote, without changing any state.
     mutating func handlePreVoteRequest(_ request: VoteRequest, of message: RaftMessage) {
         let campaignTerm = message.term.next
         let isStale = campaignTerm <= self.term
         if !isStale, self.hasActiveLeader { return }
-        let granted = !isStale && request.last >= self.minCandidatePosition
+        let granted = !isStale && self.isUpToDate(request)
         self.send(
             .preVoteResponse(PreVoteResponse(campaignTerm: campaignTerm, granted: granted)),
             to: message.from)
@@ -272,7 +277,7 @@ extension RaftReplica {
     /// needed vote.
     mutating func handleVoteRequest(_ request: VoteRequest, from candidate: NodeID) {
         let canVote = self.vote == candidate || (self.vote == nil && self.leader == nil)
-        guard canVote, request.last >= self.minCandidatePosition else {
+        guard canVote || PlantedBug.voteTwice.isPlanted, self.isUpToDate(request) else {
             self.send(.voteResponse(VoteResponse(granted: false)), to: candidate)
             return
         }

@@ -13,7 +13,9 @@ extension RaftReplica {
             self.complete(read: ticket, .refused(.notLeader(hint: self.leader)))
             return
         }
-        guard self.leadership.reads.waiting < self.settings.maxWaitingReads else {
+        guard self.leadership.reads.waiting < self.settings.maxWaitingReads,
+            !RarePath.readOverloaded.isForced
+        else {
             self.complete(read: ticket, .refused(.overloaded))
             return
         }
@@ -45,7 +47,9 @@ extension RaftReplica {
                 ? self.leadership.reads.position
                 : self.leadership.progress[node]?.confirmedRead ?? 0
         }
-        let done = self.leadership.reads.rounds.prefix { $0.position <= confirmed }
+        let done = self.leadership.reads.rounds.prefix {
+            $0.position <= confirmed || PlantedBug.readWithoutQuorum.isPlanted
+        }
         for round in done {
             for ticket in round.tickets { self.complete(read: ticket, .ready(round.index)) }
         }

@@ -28,6 +28,7 @@ extension RaftReplica {
         guard payloads.allSatisfy({ $0.count <= limit }) else {
             return .tooLarge(limitBytes: limit)
         }
+        if RarePath.proposalOverloaded.isForced { return .overloaded }
         let waiting = self.log.sizeBytes(after: self.applied, through: self.log.last.index)
         let new = payloads.reduce(0) { $0 + $1.count + 32 }
         return waiting + new > self.settings.maxUnappliedBytes ? .overloaded : nil
@@ -60,7 +61,7 @@ extension RaftReplica {
             self.needsSnapshot(peer)
             return nil
         }
-        let limit = self.settings.maxAppendBytes
+        let limit = RarePath.singleEntryAppend.isForced ? 1 : self.settings.maxAppendBytes
         guard let previous = self.log.anchorInMemory(before: progress.next) else {
             self.leadership.progress[peer]?.loading = progress.next
             self.load(
@@ -144,11 +145,14 @@ extension RaftReplica {
     /// Commits the entries that are durable on a quorum. The leader counts only its own persisted
     /// entries, and the last one must be from its own term (Raft paper §5.4.2, figure 8).
     mutating func advanceCommit() {
-        let reached = self.quorum.reached { node in
+        var reached = self.quorum.reached { node in
             node == self.node
                 ? self.log.persisted : self.leadership.progress[node]?.match ?? .zero
         }
-        guard reached > self.commit, self.log.anchor(at: reached)?.term == self.term else { return }
+        if PlantedBug.commitWithoutQuorum.isPlanted { reached = max(reached, self.log.persisted) }
+        guard reached > self.commit,
+            self.log.anchor(at: reached)?.term == self.term || PlantedBug.commitOldTerm.isPlanted
+        else { return }
         self.commit = reached
     }
 
@@ -243,7 +247,7 @@ extension RaftReplica {
             return
         }
         let backlog = self.log.sizeBytes(after: self.applied, through: self.commit)
-        if backlog > self.settings.maxUnappliedBytes { return }
+        if backlog > self.settings.maxUnappliedBytes || RarePath.appendDropped.isForced { return }
 
         guard previous.index <= self.log.last.index,
             let own = self.log.anchor(at: previous.index), own.term == previous.term

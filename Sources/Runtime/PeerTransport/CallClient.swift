@@ -132,6 +132,7 @@ struct CallClient: Sendable {
         let isEager =
             size <= PeerLimits.eagerBodyBytes
             && self.eagerBytes + size <= self.limits.eagerWindowBytes
+            && (size == 0 || !RarePath.bodyWaitsForCredit.isForced)
         let body = BodyAnnouncement(sizeBytes: size, waitsForCredit: !isEager)
         let timeLeft = (self.calls[id]?.deadline ?? now) - now
         self.sendQueue.stage(.requestHead, isLast: size == 0, tag: request.kind, call: id) {

@@ -88,7 +88,8 @@ struct CallServer: Sendable {
         }
         guard frame.isLast == (head.body.sizeBytes == 0) else { throw .unexpected(frame.kind) }
         if self.isDraining { return self.refuse(id, .shuttingDown) }
-        guard self.callsInFlight < self.limits.callsInFlight else {
+        guard self.callsInFlight < self.limits.callsInFlight, !RarePath.callOverloaded.isForced
+        else {
             return self.refuse(id, .overloaded)
         }
         let isEager = !head.body.waitsForCredit

@@ -144,7 +144,7 @@ struct SlotMover: LeaderDuty {
         var gapBytes = 0
         while true {
             let rows = try await self.read(&copy, state, ticket)
-            if rows.isEmpty { break }
+            if rows.isEmpty || PlantedBug.loseRowsInSlotMove.isPlanted { break }
             guard gapBytes < self.settings.gapBytes else { throw .overrun }
             gapBytes += Self.sizeBytes(of: rows)
             try await self.importBatch(

@@ -153,6 +153,7 @@ extension RaftEnvelope {
             let size = item.message.sizeBytes
             if !current.isEmpty,
                 sizeBytes + size > Self.runBytes || current.count == Self.maxMessages
+                    || RarePath.splitEnvelope.isForced
             {
                 runs.append(current)
                 current = []

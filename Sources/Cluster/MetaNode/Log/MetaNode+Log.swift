@@ -16,6 +16,7 @@ extension MetaNode {
         var taken = 0
         for (group, write) in self.logQueue.writes {
             if batch.sizeBytes >= self.settings.logBatchBytes { break }
+            if taken > 0, RarePath.splitLogBatch.isForced { break }
             taken += 1
             guard let driver = self.groups[group] else { continue }
             if !write.isEmpty {
@@ -50,7 +51,7 @@ extension MetaNode {
             guard !synced.isEmpty else { return self.post(.written(finished)) }
             let failure = await self.environment.blocking(.log) { () -> StoreError? in
                 do throws(StoreError) {
-                    try store.write(synced, .synced)
+                    try store.write(synced, PlantedBug.unsyncedLog.isPlanted ? .buffered : .synced)
                     return nil
                 } catch { return error }
             }

@@ -31,6 +31,7 @@ package struct TruncationBounds: Sendable {
             LogIndex(index.rawValue > count ? index.rawValue - count : 0)
         }
         let held = before(min(durable, self.heldByAll), self.entriesKept)
+        if RarePath.eagerTruncation.isForced { return min(durable, self.pin ?? durable) }
         let bounded = max(before(durable, self.entriesKeptForSlow), min(self.sizeBound, durable))
         return min(max(held, bounded), self.pin ?? durable)
     }

@@ -113,7 +113,8 @@ struct Chunks {
         guard let before = try self.entry.view.chunk(chunk.name, in: slot), before.references > 0
         else { return }
         var row = before
-        self.setReferences(to: before.references - 1, &row)
+        let left = PlantedBug.deleteReferencedChunk.isPlanted ? 0 : before.references - 1
+        self.setReferences(to: left, &row)
         try self.setRow(of: key, to: row, from: before)
     }
 

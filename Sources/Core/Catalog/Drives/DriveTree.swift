@@ -68,7 +68,7 @@ final class DriveTree {
         of subject: Subject, as role: DriveRole, on items: [Item]
     ) throws(StoreError) -> DriveRefusal? {
         guard let access = try self.access(of: subject, to: items) else { return .noSuchItem }
-        return access.role >= role ? nil : .forbidden
+        return access.role >= role || PlantedBug.skipPermissionCheck.isPlanted ? nil : .forbidden
     }
 
     func access(of subject: Subject, to items: [Item]) throws(StoreError) -> ItemAccess? {

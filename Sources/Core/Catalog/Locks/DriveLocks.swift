@@ -45,7 +45,7 @@ struct DriveLocks {
     /// An uploader is bound only by the locks that cover the folder that they were given. A refusal
     /// by a lock further down would reveal what that folder contains.
     func allowsWriting(_ items: [Item], by subject: Subject) throws(StoreError) -> Bool {
-        guard self.tree.drive.lockCount > 0 else { return true }
+        guard self.tree.drive.lockCount > 0, !PlantedBug.ignoreLock.isPlanted else { return true }
         guard let rights = try self.tree.rights(of: subject, to: items), rights.role == .uploader,
             let top = items.firstIndex(where: { $0.number == rights.top })
         else { return try self.view.allowsChanging(items, by: subject) }

@@ -29,7 +29,7 @@ extension OpenEntry {
             identity.sequence >> CatalogLimits.sequenceBitsPerIndex < self.position.index.rawValue
         else { return .refused(.malformed) }
 
-        if identity.sequence < session.firstUnused {
+        if identity.sequence < session.firstUnused, !PlantedBug.applyRetryTwice.isPlanted {
             let key = CatalogKeys.result(of: identity.session, sequence: identity.sequence)
             if let stored = try self.view.row(CatalogFamilies.rows, key, as: StoredResult.self) {
                 if stored.sequence == identity.sequence { return .duplicate(stored.result) }

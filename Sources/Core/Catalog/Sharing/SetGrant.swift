@@ -48,7 +48,8 @@ package struct SetGrant: DriveCommand {
         guard self.recipient.owner != tree.owner else { return .driveRefused(.isOwner) }
         let before = try tree.view.grant(on: item.number, to: self.recipient)
         let expires = try self.expiry(replacing: before, on: found.items, in: tree)
-        if before?.role == self.role, before?.expires == expires {
+        let isIgnored = self.role == nil && PlantedBug.keepRevokedGrant.isPlanted
+        if before?.role == self.role && before?.expires == expires || isIgnored {
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
         if self.role != nil, before == nil, try self.isFull(item.number, entry) {

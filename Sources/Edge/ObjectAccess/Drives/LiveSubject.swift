@@ -30,7 +30,9 @@ package final class LiveSubject: Sendable {
     package func latest(deadline: Instant) async throws(AccessError) -> Subject {
         let now = self.environment.now
         var (subject, read) = self.state.withLock { ($0.subject, $0.read) }
-        guard now - read >= Self.lifetime else { return subject }
+        guard now - read >= Self.lifetime || RarePath.subjectRefreshed.isForced else {
+            return subject
+        }
         let found = try await self.metadata.query(UserQuery(subject.user), deadline: deadline)
         if let user = found.found {
             guard !user.isDisabled else { throw .forbidden }

@@ -80,7 +80,7 @@ package final class ChunkWriter: Sendable {
                     if !homes.contains(node) { self.counters.handoffWrites.add() }
                     group.addTask { await self.send(chunk, sealed, to: node, deadline: deadline) }
                     let timeout =
-                        self.cluster.isSuspect(node)
+                        self.cluster.isSuspect(node) || RarePath.lateChunkWrite.isForced
                         ? .zero : scores.timeout(with: node, at: self.environment.now)
                     group.addTask {
                         do { try await loop.sleep(for: timeout) } catch {}

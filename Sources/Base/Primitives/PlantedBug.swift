@@ -1,0 +1,40 @@
+internal import CHooks
+
+/// A classic bug that the simulator can switch on, to show that its checks catch it.
+///
+/// Raw values follow those of `RarePath`, with which they share one switch.
+package enum PlantedBug: UInt32, CaseIterable, Sendable {
+    /// Entries and votes are acknowledged before the Raft log is synced.
+    case unsyncedLog = 1000
+    /// Chunks are acknowledged before their segment is synced.
+    case unsyncedChunk
+    /// A replica votes for several candidates in one term.
+    case voteTwice
+    /// A replica votes for a candidate whose log is behind its own.
+    case voteForStaleLog
+    /// A leader commits an earlier term's entry by counting replicas (Raft paper, figure 8).
+    case commitOldTerm
+    /// A leader commits what only it has stored.
+    case commitWithoutQuorum
+    /// A leader serves reads without confirming that it still leads.
+    case readWithoutQuorum
+    /// A retried command is applied again.
+    case applyRetryTwice
+    /// An edge keeps a cached object that was overwritten.
+    case ignoreInvalidation
+    /// A chunk is acknowledged once it has one copy.
+    case acknowledgeOneCopy
+    /// A chunk is deleted when any one of its references is removed.
+    case deleteReferencedChunk
+    /// The last rows written before a slot moves are not copied.
+    case loseRowsInSlotMove
+    /// Any role on an item allows everything.
+    case skipPermissionCheck
+    /// Revoking a grant reports success, but keeps it.
+    case keepRevokedGrant
+    /// Writes ignore other users' locks.
+    case ignoreLock
+
+    /// Whether the bug is switched on. Always `false` outside the simulator.
+    package var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }
+}

@@ -1,0 +1,15 @@
+internal import CHooks
+
+/// A correct but rarely taken path, which the simulator forces at random, like FoundationDB's
+/// BUGGIFY. The catalog has none, because all replicas must apply an entry in the same way.
+package enum RarePath: UInt32, CaseIterable, Sendable {
+    case proposalOverloaded, readOverloaded, appendDropped, singleEntryAppend
+    case shortElectionTimeout, leaderStepsDown
+    case splitLogBatch, splitEnvelope, eagerTruncation
+    case callOverloaded, bodyWaitsForCredit, leaderResponseLost
+    case storeOverloaded, earlySegmentEnd, segmentFileEvicted
+    case lateChunkWrite, cacheFillRefused, invalidationReset, subjectRefreshed
+
+    /// Whether to take the path now. Always `false` outside the simulator.
+    package var isForced: Bool { holdfast_hook_is_on(self.rawValue) }
+}
