@@ -17,7 +17,8 @@ package final class SimulatedHooks {
     /// Enables about a quarter of the rare paths, chosen by the seed.
     package init(seed: UInt64, bug: PlantedBug?) {
         self.bug = bug
-        self.generator = SeededGenerator(seed: StableHash.mix(~seed))
+        self.generator = SeededGenerator(
+            seed: StableHash.mix(seed ^ StableHash.of(Array("hooks".utf8))))
         for _ in RarePath.allCases {
             let chance = self.generator.chance(0.5) ? 0.01 : 0.1
             self.chances.append(self.generator.chance(0.25) ? chance : 0)

@@ -13,6 +13,7 @@ import SimulatedRuntime
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class SimulationDriver: @unchecked Sendable {
     let plan: SimulationPlan
+    let hooks: SimulatedHooks
     private(set) var workloads: [any SimulatedWorkload] = []
     private(set) var violations: [String] = []
     /// The time from the healing of the majority until all its edges had served all workloads.
@@ -36,6 +37,7 @@ final class SimulationDriver: @unchecked Sendable {
         self.cluster = cluster
         self.settings = settings
         self.plan = plan
+        self.hooks = SimulatedHooks(seed: cluster.simulator.seed, bug: settings.bug)
         self.machines = cluster.machines
         self.generator = plan.generator
     }
@@ -122,6 +124,7 @@ extension SimulationDriver {
         let end = self.simulator.now + self.settings.span
         // `checkTerminations` judges them.
         self.simulator.allowsTermination = true
+        self.hooks.forcesRarePaths = self.settings.forcesRarePaths
         try await withThrowingTaskGroup(of: Void.self) { group in
             for workload in self.workloads { group.addTask { try await workload.run(until: end) } }
             if let time = plan.powerCut {
@@ -148,6 +151,7 @@ extension SimulationDriver {
             }
             try await injector.run(plan.faults)
             if self.simulator.now < end { try await loop.sleep(for: end - self.simulator.now) }
+            self.hooks.forcesRarePaths = false
             try await self.checkLiveness()
             try await group.waitForAll()
         }

@@ -25,6 +25,10 @@ package struct SimulationSettings: Sendable {
     package var workloads: [any SimulatedWorkload.Type] = [ObjectWorkload.self]
     /// How long the cluster may take to recover after the last fault.
     package var recoveryTimeout: Duration = .seconds(120)
+    /// Whether the seed's choice of `RarePath`s is forced while the faults last.
+    package var forcesRarePaths = true
+    /// The bug to switch on, in order to test the checks.
+    package var bug: PlantedBug?
 
     package init() {}
 }
@@ -51,6 +55,8 @@ package struct SimulationReport: Sendable {
     package let badFrameCount: UInt64
     /// The number of reads and writes that suffered a `DiskError`.
     package let diskErrorCount: Int
+    /// The rare paths that were forced at least once.
+    package let rarePaths: [RarePath]
     package let time: Duration
     package let stepCount: Int
     package let traceHash: UInt64
@@ -68,6 +74,7 @@ package struct SimulationReport: Sendable {
         let milliseconds = self.time.wholeNanoseconds / 1_000_000
         let workloads = self.plan.workloads.map { $0.name }.joined(separator: ",")
         let permanent = self.plan.permanentFaults.map(\.fault.rawValue).joined(separator: ",")
+        let rare = self.rarePaths.map { "\($0)" }.joined(separator: ",")
         return "seed \(self.seed): \(self.passed ? "ok" : "FAILED")"
             + " operations=\(self.checkedOperations) faults=\(self.faultCount)"
             + " workloads=\(workloads)"
@@ -78,6 +85,7 @@ package struct SimulationReport: Sendable {
             + " truncations=\(self.truncationCount) bad_frames=\(self.badFrameCount)"
             + " disk_errors=\(self.diskErrorCount)"
             + " snapshots=\(self.snapshotCount) table=\(self.groupTableVersion)"
+            + " rare=\(rare.isEmpty ? "none" : rare)"
             + " virtual_ms=\(milliseconds) steps=\(self.stepCount)"
             + " trace=\(Hex.encode(withUnsafeBytes(of: self.traceHash.bigEndian) { Array($0) }))"
     }
@@ -119,6 +127,10 @@ package final class SimulationRun {
     ///
     /// - Throws: An error if a replica's state cannot be read. Failed checks are in the report.
     package func run() throws -> SimulationReport {
+        try self.driver.hooks.whileInstalled { try self.runAndCheck() }
+    }
+
+    private func runAndCheck() throws -> SimulationReport {
         self.cluster.start()
         let driver = self.driver
         self.simulator.spawn(
@@ -154,6 +166,7 @@ package final class SimulationRun {
             }.max() ?? 0,
             badFrameCount: self.sum { $0.store?.counters.badFrames.value },
             diskErrorCount: self.simulator.nodes.reduce(0) { $0 + $1.disk.errorCount },
+            rarePaths: driver.hooks.taken,
             time: self.simulator.now - Instant(nanoseconds: 0),
             stepCount: self.simulator.stepCount, traceHash: self.simulator.trace.hash)
         self.simulator.discard()

@@ -17,6 +17,7 @@ enum HoldfastSimulate {
                holdfast-simulate --sync [OPTIONS]
                holdfast-simulate --scenario NAME [OPTIONS]
                holdfast-simulate --list FILE [--jobs N]
+               holdfast-simulate --bug NAME|all
 
         Runs a cluster of production nodes on one thread in virtual time, with a random workload
         and random faults, and checks the result. A seed reproduces its run exactly.
@@ -28,6 +29,7 @@ enum HoldfastSimulate {
                            chooses); seeds that change voters add a spare
           --minutes M      virtual minutes of workload and faults (default: half a minute)
           --workload NAME  only one of \(Workloads.all.map { $0.name }.joined(separator: ", "))
+          --no-rare-paths  don't force rare paths; otherwise 100 seeds must reach them all
           --trace          print the trace to standard error
           --jobs N         the number of worker processes (default: one per processor)
 
@@ -46,6 +48,9 @@ enum HoldfastSimulate {
           --at MODE:STEPS  crash at one step or at each step of a range: n3-killed:117,
                            n1-power-cut:1-20, all-power-cut:9
 
+        With --bug, a known bug is switched on, and seeds run until one catches it. The run fails
+        if none does within the bug's limit. Add --seed to run given seeds with the bug instead.
+
         With --list, each line of FILE holds the arguments of a run. A comment starts with #.
 
         Prints one line per run, or per crash mode, and after a failure the command that repeats
@@ -54,10 +59,10 @@ enum HoldfastSimulate {
         """
 
     private static let parser = OptionParser(
-        flags: ["trace", "every-step", "sync"],
+        flags: ["trace", "every-step", "sync", "no-rare-paths"],
         values: [
             "seed", "seeds", "nodes", "minutes", "jobs", "scenario", "sample", "at", "seconds",
-            "list", "workload",
+            "list", "workload", "bug",
         ])
 
     static func main() {
@@ -84,6 +89,11 @@ enum HoldfastSimulate {
                     throw UsageError(reason: "only --jobs can be used with --list")
                 }
                 passed = try await SeedList(path, workers, in: environment).run()
+            } else if let name = options.value("bug"), !options.isGiven("seed") {
+                guard words.count(where: { $0.hasPrefix("--") }) == 1 else {
+                    throw UsageError(reason: "--bug needs --seed to be used with other options")
+                }
+                passed = try await BugHunt(name, workers).run()
             } else if options.isGiven("scenario") {
                 passed = try await ScenarioRuns(options, workers).run()
             } else {

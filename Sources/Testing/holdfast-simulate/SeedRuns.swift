@@ -1,4 +1,5 @@
 import IORuntime
+import Primitives
 import Settings
 import Simulation
 import Workloads
@@ -47,8 +48,9 @@ struct SeedRuns {
             }
             inherited += ["--workload", name]
         }
+        inherited += try Self.setHooks(options, in: &settings)
         if options.flag("sync") {
-            for name in ["nodes", "workload"] where options.isGiven(name) {
+            for name in ["nodes", "workload", "bug", "no-rare-paths"] where options.isGiven(name) {
                 throw UsageError(reason: "option '--\(name)' can't be used with --sync")
             }
             self.syncSpan = options.isGiven("minutes") ? settings.span : SyncRun.defaultSpan
@@ -64,7 +66,18 @@ struct SeedRuns {
         self.workers = workers
     }
 
-    /// Returns whether every seed passed.
+    /// Applies the options for rare paths and planted bugs, and returns them for the workers.
+    private static func setHooks(
+        _ options: ParsedOptions, in settings: inout SimulationSettings
+    ) throws(UsageError) -> [String] {
+        settings.forcesRarePaths = !options.flag("no-rare-paths")
+        let inherited = settings.forcesRarePaths ? [] : ["--no-rare-paths"]
+        guard let name = options.value("bug") else { return inherited }
+        settings.bug = try PlantedBug(name: name)
+        return inherited + ["--bug", name]
+    }
+
+    /// Returns whether every seed passed, and whether enough seeds reached every rare path.
     func run() async -> Bool {
         if self.seeds.count == 1 {
             if self.runHere(self.seeds[0]) { return true }
@@ -72,12 +85,16 @@ struct SeedRuns {
             return false
         }
         var failed: [UInt64] = []
+        var coverage = RarePathCoverage()
         let jobs = self.seeds.map(self.arguments)
         await self.workers.run(jobs, within: self.timeLimit) { index, result in
             result.show(jobs[index])
+            coverage.record(result.output.first ?? "")
             if !result.passed { failed.append(self.seeds[index]) }
         }
-        guard !failed.isEmpty else { return true }
+        // Options narrow what a run can reach.
+        let isCovered = !self.inherited.isEmpty || coverage.check()
+        guard !failed.isEmpty else { return isCovered }
         let seeds = failed.map(String.init).joined(separator: " ")
         Terminal.write("error: failed seeds: \(seeds)\n", to: .errors)
         return false

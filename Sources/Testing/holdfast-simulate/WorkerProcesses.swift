@@ -79,7 +79,8 @@ struct WorkerProcesses: Sendable {
         }
     }
 
-    private func run(_ arguments: [String]) async -> WorkerResult {
+    /// Runs one worker.
+    func run(_ arguments: [String]) async -> WorkerResult {
         let command = ChildCommand(
             program: self.program, arguments: arguments,
             output: .captured(limitBytes: Self.outputLimitBytes))

@@ -1,0 +1,62 @@
+import IORuntime
+import Primitives
+
+/// Tests the simulator's checks: plants each bug in turn, and runs seeds until one fails.
+struct BugHunt {
+    private let bugs: [PlantedBug]
+    private let workers: WorkerProcesses
+
+    /// - Parameter name: A bug's name, or "all".
+    init(_ name: String, _ workers: WorkerProcesses) throws(UsageError) {
+        self.bugs = name == "all" ? PlantedBug.allCases : [try PlantedBug(name: name)]
+        self.workers = workers
+    }
+
+    /// Returns whether every bug was caught.
+    func run() async -> Bool {
+        var missedCount = 0
+        for bug in self.bugs {
+            let found = await self.hunt(bug)
+            let result = found ?? "MISSED by \(bug.hunt.maxSeeds) seeds"
+            Terminal.write("\(bug): \(result)\n", to: .output)
+            if found == nil { missedCount += 1 }
+        }
+        return missedCount == 0
+    }
+
+    /// Describes the first seed that fails or traps with the bug, and passes without it.
+    private func hunt(_ bug: PlantedBug) async -> String? {
+        let (options, maxSeeds) = bug.hunt
+        for seed in 1...maxSeeds {
+            let arguments = ["--seed", String(seed)] + options
+            let planted = await self.workers.run(arguments + ["--bug", "\(bug)"])
+            guard !planted.passed, await self.workers.run(arguments).passed else { continue }
+            let reason = planted.abnormalExit ?? planted.output.dropFirst().first ?? ""
+            return "caught by \(arguments.joined(separator: " ")) (limit \(maxSeeds)): "
+                + reason.drop { $0 == " " }.prefix(160)
+        }
+        return nil
+    }
+}
+
+extension PlantedBug {
+    init(name: String) throws(UsageError) {
+        guard let bug = Self.allCases.first(where: { "\($0)" == name }) else {
+            let names = Self.allCases.map { "\($0)" }.joined(separator: ", ")
+            throw UsageError(reason: "unknown bug '\(name)': expected one of \(names)")
+        }
+        self = bug
+    }
+
+    /// The options of the runs that look for this bug, and the number of seeds that must catch it.
+    fileprivate var hunt: (options: [String], maxSeeds: Int) {
+        switch self {
+        case .skipPermissionCheck, .keepRevokedGrant: (["--workload", "access"], 20)
+        case .ignoreLock, .deleteReferencedChunk: (["--workload", "files"], 20)
+        case .unsyncedLog, .unsyncedChunk, .voteTwice, .voteForStaleLog, .commitOldTerm,
+            .commitWithoutQuorum, .readWithoutQuorum, .applyRetryTwice, .ignoreInvalidation,
+            .acknowledgeOneCopy, .loseRowsInSlotMove:
+            (["--workload", "objects"], 100)
+        }
+    }
+}
