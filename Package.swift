@@ -248,6 +248,7 @@ let all: [Target] = [
         Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime Linearizability
         Primitives Signing Telemetry
         """),
+    module("Sources/Testing/RaftSimulation", "Consensus Primitives"),
     module("Sources/Testing/Linearizability", "Formats Primitives"),
     module(
         "Sources/Testing/SimulatedRuntime",
@@ -273,7 +274,7 @@ let all: [Target] = [
         "ChaosKit IORuntime Linearizability Primitives Settings"),
     program(
         "Sources/Testing/holdfast-simulate",
-        "IORuntime Primitives Settings Simulation Workloads"),
+        "IORuntime Primitives RaftSimulation Settings SimulatedRuntime Simulation Workloads"),
 
     module("Tests/Support/CatalogNames", "Catalog Placement Primitives"),
     module(
@@ -295,7 +296,9 @@ let all: [Target] = [
         Catalog CatalogNames OrderedStorage Placement Primitives Signing TestSupport Wire
         """, data: ["Recordings"]),
     tests("Tests/Core/ChunkProtocolTests", "ChunkProtocol Placement Primitives Wire"),
-    tests("Tests/Core/ConsensusTests", "Consensus Primitives TestSupport Wire", data: ["Scripts"]),
+    tests(
+        "Tests/Core/ConsensusTests",
+        "Consensus Primitives RaftSimulation TestSupport Wire", data: ["Scripts"]),
     tests("Tests/Core/DeltaTests", "Cryptography Delta Primitives"),
     tests("Tests/Core/FormatsTests", "Formats Primitives", data: ["Archives"]),
     tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),

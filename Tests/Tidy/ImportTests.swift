@@ -65,6 +65,15 @@ struct ImportTests {
         }
     }
 
+    /// With `imports point down`, this keeps the definition of the switch out of `holdfast`.
+    @Test func `only the simulator can switch on rare paths and planted bugs`() throws {
+        let importers = self.modules.filter { $0.dependencies.contains("CSimulation") }
+        #expect(importers.map(\.name) == ["SimulatedRuntime"])
+        let definitions = try SourceTree.search(
+            #"^bool holdfast_simulation_hook\("#, in: ["Sources"])
+        #expect(definitions.map(\.path) == ["Sources/C/CSimulation/Hooks.c"])
+    }
+
     @Test func `roles and APIs don't import their siblings`() {
         let roles: Set = ["EdgeNode", "MetaNode", "StoreNode"]
         let apis: Set = ["S3API", "SignedURLs", "FilesAPI", "WebDAV", "WebUI"]

@@ -53,8 +53,9 @@ extension PlantedBug {
         switch self {
         case .skipPermissionCheck, .keepRevokedGrant: (["--workload", "access"], 20)
         case .ignoreLock, .deleteReferencedChunk: (["--workload", "files"], 20)
-        case .unsyncedLog, .unsyncedChunk, .voteTwice, .voteForStaleLog, .commitOldTerm,
-            .commitWithoutQuorum, .readWithoutQuorum, .applyRetryTwice, .ignoreInvalidation,
+        case .voteTwice, .voteForStaleLog, .commitOldTerm, .readWithoutQuorum: (["--raft"], 100)
+        case .unsyncedLog, .unsyncedChunk, .commitWithoutQuorum, .applyRetryTwice,
+            .ignoreInvalidation,
             .acknowledgeOneCopy, .loseRowsInSlotMove:
             (["--workload", "objects"], 100)
         }

@@ -48,6 +48,9 @@ enum HoldfastSimulate {
           --at MODE:STEPS  crash at one step or at each step of a range: n3-killed:117,
                            n1-power-cut:1-20, all-power-cut:9
 
+        With --raft, each seed runs 50 Raft groups without the rest of a node, and checks Raft's
+        safety properties after every step.
+
         With --bug, a known bug is switched on, and seeds run until one catches it. The run fails
         if none does within the bug's limit. Add --seed to run given seeds with the bug instead.
 
@@ -59,7 +62,7 @@ enum HoldfastSimulate {
         """
 
     private static let parser = OptionParser(
-        flags: ["trace", "every-step", "sync", "no-rare-paths"],
+        flags: ["trace", "every-step", "sync", "no-rare-paths", "raft"],
         values: [
             "seed", "seeds", "nodes", "minutes", "jobs", "scenario", "sample", "at", "seconds",
             "list", "workload", "bug",

@@ -11,6 +11,7 @@ struct SeedRuns {
     /// The real time after which no further seed starts.
     private let timeLimit: Duration?
     private let isTraced: Bool
+    private let isRaftOnly: Bool
     /// The duration of the edits if the runs are `SyncRun`s.
     private let syncSpan: Duration?
     /// The options that are passed on to workers.
@@ -58,6 +59,8 @@ struct SeedRuns {
         } else {
             self.syncSpan = nil
         }
+        self.isRaftOnly = options.flag("raft")
+        if self.isRaftOnly { inherited.append("--raft") }
         self.isTraced = options.flag("trace")
         if self.isTraced { inherited.append("--trace") }
         self.settings = settings
@@ -70,6 +73,10 @@ struct SeedRuns {
     private static func setHooks(
         _ options: ParsedOptions, in settings: inout SimulationSettings
     ) throws(UsageError) -> [String] {
+        let forClusters = ["sync", "nodes", "minutes", "workload", "trace", "no-rare-paths"]
+        if options.flag("raft"), let name = forClusters.first(where: options.isGiven) {
+            throw UsageError(reason: "option '--\(name)' can't be used with --raft")
+        }
         settings.forcesRarePaths = !options.flag("no-rare-paths")
         let inherited = settings.forcesRarePaths ? [] : ["--no-rare-paths"]
         guard let name = options.value("bug") else { return inherited }
@@ -119,6 +126,7 @@ struct SeedRuns {
     }
 
     private func report(of seed: UInt64) throws -> (line: String, violations: [String]) {
+        if self.isRaftOnly { return RaftRun.report(of: seed, bug: self.settings.bug) }
         let echo: (String) -> Void = { Terminal.write($0 + "\n", to: .errors) }
         if let span = self.syncSpan {
             let run = try SyncRun(seed: seed, span: span)

@@ -1,5 +1,6 @@
 import Consensus
 import Primitives
+import RaftSimulation
 
 /// A group of replicas driven by a script, which records a trace of what they do.
 ///

@@ -1,4 +1,5 @@
 import Foundation
+import RaftSimulation
 import TestSupport
 import Testing
 
@@ -17,7 +18,7 @@ struct SimulationTests {
     ) throws {
         let first = Self.number("FIRST_SEED", otherwise: 1)
         let count = Self.number("SEEDS", otherwise: Self.defaultSeeds)
-        var coverage = SimulatedGroup.Coverage()
+        var coverage = SimulatedGroup.Coverage.zero
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: nodes)
             do {
@@ -50,7 +51,7 @@ struct SimulationTests {
     ) throws {
         let first = Self.number("FIRST_SEED", otherwise: 1)
         let count = Self.number("SEEDS", otherwise: Self.defaultSeeds)
-        var coverage = SimulatedGroup.Coverage()
+        var coverage = SimulatedGroup.Coverage.zero
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: voters, spares: 6 - voters)
             do {
@@ -123,7 +124,7 @@ struct SimulationTests {
     ) throws -> SimulatedGroup.Coverage {
         let first = Self.number("FIRST_SEED", otherwise: 1)
         let count = Self.number("SEEDS", otherwise: Self.defaultSeeds)
-        var coverage = SimulatedGroup.Coverage()
+        var coverage = SimulatedGroup.Coverage.zero
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: nodes, damage: damage)
             do {

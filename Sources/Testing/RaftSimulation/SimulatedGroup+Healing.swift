@@ -3,7 +3,7 @@ import Primitives
 
 extension SimulatedGroup {
     /// Clears all faults, and checks that the group converges promptly.
-    mutating func heal() throws(Violation) {
+    package mutating func heal() throws(Violation) {
         self.cut.removeAll()
         for at in self.nodes.indices { self.restart(at) }
         for round in 0..<400 {

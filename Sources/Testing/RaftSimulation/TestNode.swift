@@ -2,25 +2,25 @@ import Consensus
 import Primitives
 
 /// A disk that keeps what was synced, and loses the rest in a crash.
-struct TestDisk {
-    var hardState = HardState.initial
-    var truncated = LogAnchor.zero
-    var entries: [Entry] = []
+package struct TestDisk {
+    package var hardState = HardState.initial
+    package var truncated = LogAnchor.zero
+    package var entries: [Entry] = []
     /// The state machine's durable applied index.
-    var applied = LogIndex.zero
+    package var applied = LogIndex.zero
     /// The chain hashes of lost entries, by index.
-    var lost: [LogIndex: UInt64] = [:]
-    var members: Configuration
+    package var lost: [LogIndex: UInt64] = [:]
+    package var members: Configuration
 
-    var last: LogAnchor { self.entries.last?.anchor ?? self.truncated }
+    package var last: LogAnchor { self.entries.last?.anchor ?? self.truncated }
 
-    func anchor(at index: LogIndex) -> LogAnchor? {
+    package func anchor(at index: LogIndex) -> LogAnchor? {
         if index == self.truncated.index { return self.truncated }
         guard index > self.truncated.index, index <= self.last.index else { return nil }
         return self.entries[Int(index.rawValue - self.truncated.index.rawValue) - 1].anchor
     }
 
-    mutating func perform(_ write: LogWrite) {
+    package mutating func perform(_ write: LogWrite) {
         if let hardState = write.hardState { self.hardState = hardState }
         guard let first = write.entries.first else { return }
         let kept = Int(first.index.rawValue - self.truncated.index.rawValue) - 1
@@ -29,7 +29,7 @@ struct TestDisk {
 
     /// Replaces an entry's payload and recomputes the chain, so that the corruption can't be
     /// detected from this log alone.
-    mutating func tamper(with index: LogIndex) {
+    package mutating func tamper(with index: LogIndex) {
         var anchor = self.truncated
         self.entries = self.entries.map { entry in
             let entry = Entry(
@@ -41,14 +41,14 @@ struct TestDisk {
     }
 
     /// Makes the state machine durable through `index`.
-    mutating func flush(through index: LogIndex) {
+    package mutating func flush(through index: LogIndex) {
         for entry in self.entries where entry.index > self.applied && entry.index <= index {
             if let configuration = entry.configuration { self.members = configuration }
         }
         self.applied = max(self.applied, index)
     }
 
-    mutating func truncate(through index: LogIndex) {
+    package mutating func truncate(through index: LogIndex) {
         guard let anchor = self.anchor(at: index) else { return }
         self.truncated = anchor
         self.entries.removeAll { $0.index <= index }
@@ -56,7 +56,7 @@ struct TestDisk {
 
     /// Drops the entries from `first` on, which must be unapplied. A restart then finds the intact
     /// prefix and the position where the log ended.
-    mutating func loseEntries(from first: LogIndex, isRemembered: Bool = true) {
+    package mutating func loseEntries(from first: LogIndex, isRemembered: Bool = true) {
         guard first > self.applied, first <= self.last.index else { return }
         let end = max(self.hardState.recoveryTarget ?? .zero, self.last.position)
         for entry in self.entries where entry.index >= first {
@@ -70,12 +70,12 @@ struct TestDisk {
     }
 
     /// Returns whether the disk has, or had before it was damaged, the entry with this chain hash.
-    func held(_ index: LogIndex, _ chain: UInt64?) -> Bool {
+    package func held(_ index: LogIndex, _ chain: UInt64?) -> Bool {
         self.truncated.index >= index || self.anchor(at: index)?.chain == chain
             || self.lost[index] == chain
     }
 
-    func load(_ request: LoadRequest) -> LoadedEntries {
+    package func load(_ request: LoadRequest) -> LoadedEntries {
         guard request.from > self.truncated.index,
             let previous = self.anchor(at: LogIndex(request.from.rawValue - 1))
         else { return LoadedEntries(peer: request.peer, from: request.from, outcome: .truncated) }
@@ -92,7 +92,7 @@ struct TestDisk {
             outcome: .entries(previous: previous, entries))
     }
 
-    func restore(_ settings: RaftSettings) -> RaftReplica {
+    package func restore(_ settings: RaftSettings) -> RaftReplica {
         let before = self.anchor(at: self.applied) ?? self.truncated
         var settings = settings
         settings.members = self.members
@@ -106,37 +106,37 @@ struct TestDisk {
 }
 
 /// A replica with its disk and pending writes.
-struct TestNode {
-    let settings: RaftSettings
-    var replica: RaftReplica
-    var isUp = true
-    var disk: TestDisk
-    var writes: [LogWrite] = []
-    var applying: [Entry] = []
+package struct TestNode {
+    package let settings: RaftSettings
+    package var replica: RaftReplica
+    package var isUp = true
+    package var disk: TestDisk
+    package var writes: [LogWrite] = []
+    package var applying: [Entry] = []
     /// The snapshots offered to this node.
-    var offered: [SnapshotOffer] = []
+    package var offered: [SnapshotOffer] = []
 
-    init(_ settings: RaftSettings) {
+    package init(_ settings: RaftSettings) {
         self.settings = settings
         self.disk = TestDisk(members: settings.members)
         self.replica = self.disk.restore(settings)
     }
 
-    var id: NodeID { self.settings.node }
+    package var id: NodeID { self.settings.node }
 
-    mutating func crash() {
+    package mutating func crash() {
         self.isUp = false
         self.writes.removeAll()
         self.applying.removeAll()
     }
 
-    mutating func restart() {
+    package mutating func restart() {
         self.isUp = true
         self.replica = self.disk.restore(self.settings)
     }
 
     /// Installs a snapshot at `anchor` atomically. Returns `false` if the log has since caught up.
-    mutating func install(_ anchor: LogAnchor, _ members: Configuration) -> Bool {
+    package mutating func install(_ anchor: LogAnchor, _ members: Configuration) -> Bool {
         guard let restart = self.replica.restart(installing: anchor) else { return false }
         self.disk.hardState = restart.hardState
         self.disk.truncated = restart.log.truncated
@@ -148,7 +148,7 @@ struct TestNode {
     }
 
     /// The disk as it will be once all pending writes complete.
-    var expectedDisk: TestDisk {
+    package var expectedDisk: TestDisk {
         self.writes.reduce(into: self.disk) { $0.perform($1) }
     }
 }

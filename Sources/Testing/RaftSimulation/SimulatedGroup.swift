@@ -1,12 +1,14 @@
+// RaftSimulation runs replicas of `Consensus` without the rest of a node. Start with
+// `SimulatedGroup`. `TestNode` is one replica with its disk.
+
 import Consensus
 import Primitives
-import Testing
 
 /// A seeded simulation of a Raft group. Messages are lost, duplicated and reordered, links are cut,
 /// disks and state machines lag, and replicas crash and lose unsynced writes. After every step,
 /// Raft's safety properties (thesis figure 3.2) are checked against the group's whole history.
-struct SimulatedGroup {
-    private(set) var coverage = Coverage()
+package struct SimulatedGroup {
+    package private(set) var coverage = Coverage()
     var generator: SeededGenerator
     var nodes: [TestNode] = []
     var network: [(from: NodeID, outgoing: Outgoing)] = []
@@ -39,7 +41,7 @@ struct SimulatedGroup {
 
     /// Creates a group. `spares` are nodes outside the initial configuration; if there are any, the
     /// run changes the membership.
-    init(seed: UInt64, nodes count: Int, spares: Int = 0, damage: Damage = .none) {
+    package init(seed: UInt64, nodes count: Int, spares: Int = 0, damage: Damage = .none) {
         self.damage = damage
         self.generator = SeededGenerator(seed: seed)
         self.changesMembers = spares > 0
@@ -77,7 +79,7 @@ struct SimulatedGroup {
         case delivery, tick, sync, apply, proposal, read, load, fault
     }
 
-    mutating func step() throws(Violation) {
+    package mutating func step() throws(Violation) {
         let at = self.draw(self.nodes.count)
         switch self.drawEvent() {
         case .delivery: try self.deliverOne()

@@ -1,23 +1,23 @@
 extension SimulatedGroup {
     /// Counts of the events in a run, to detect a simulation that no longer reaches some path.
-    struct Coverage {
-        var leaders = 0
-        var commits = 0
-        var readsAnswered = 0
-        var readsRefused = 0
-        var crashes = 0
-        var replacedSuffixes = 0
-        var loads = 0
-        var snapshots = 0
-        var overloads = 0
-        var transfers = 0
-        var damages = 0
-        var recoveries = 0
-        var changes = 0
-        var leadersInJoint = 0
-        var leadersRemoved = 0
+    package struct Coverage {
+        package var leaders = 0
+        package var commits = 0
+        package var readsAnswered = 0
+        package var readsRefused = 0
+        package var crashes = 0
+        package var replacedSuffixes = 0
+        package var loads = 0
+        package var snapshots = 0
+        package var overloads = 0
+        package var transfers = 0
+        package var damages = 0
+        package var recoveries = 0
+        package var changes = 0
+        package var leadersInJoint = 0
+        package var leadersRemoved = 0
 
-        static func + (a: Self, b: Self) -> Self {
+        package static func + (a: Self, b: Self) -> Self {
             Coverage(
                 leaders: a.leaders + b.leaders, commits: a.commits + b.commits,
                 readsAnswered: a.readsAnswered + b.readsAnswered,
@@ -31,4 +31,8 @@ extension SimulatedGroup {
                 leadersRemoved: a.leadersRemoved + b.leadersRemoved)
         }
     }
+}
+
+extension SimulatedGroup.Coverage {
+    package static let zero = Self()
 }

@@ -3,7 +3,7 @@ import Primitives
 
 extension SimulatedGroup {
     /// A violated safety or liveness property.
-    enum Violation: Error, Equatable {
+    package enum Violation: Error, Equatable {
         case twoLeaders(Term)
         case committedDiffers(LogIndex)
         case leaderLacksCommitted(LogIndex, leader: NodeID)
@@ -18,7 +18,7 @@ extension SimulatedGroup {
     }
 
     /// The log corruption that may occur between a crash and the restart.
-    enum Damage {
+    package enum Damage {
         case none
         /// A minority of the replicas at a time lose a suffix of their log.
         case minority
