@@ -47,11 +47,12 @@ extension SimulatedCluster {
         self.lose(machine)
     }
 
-    /// Marks nodes without a machine as removed, and returns the remaining ones.
+    /// Marks nodes without a machine as removed, and returns the remaining ones. It ignores cache
+    /// nodes.
     private func knownNodes() async -> [NodeRecord]? {
         guard let records = await self.nodeRecords() else { return nil }
         let there = Set(self.machines.map { self.nodeID(of: $0) })
-        let nodes = records.filter { !$0.isRemoved }
+        let nodes = records.filter { !$0.isRemoved && $0.roles != .cache }
         for node in nodes where !there.contains(node.id) {
             _ = await self.submit(RegisterNode(node.with(.removed)))
         }
