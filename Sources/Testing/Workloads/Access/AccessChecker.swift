@@ -114,6 +114,7 @@ final class AccessChecker: @unchecked Sendable {
         guard let reader = request.reader else { return }
         for item in self.items
         where item.parent != nil && model.reveals(item, to: reader) == .never
+            && !(request.method == "PROPFIND" && model.isShared(item, with: reader) != .never)
             && response.body.firstRange(of: item.name.utf8) != nil
         {
             self.fail("P6: \(item.name) is hidden", response, request, machine)

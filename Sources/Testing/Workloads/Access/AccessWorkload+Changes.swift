@@ -32,8 +32,17 @@ extension AccessWorkload {
         }
         let held = all.filter { $0.grant.latest != nil }
         let revokes = self.random.below(6) < held.count
-        let (item, name, grant) = self.pick(revokes ? held : all)
+        let (item, name, _) = self.pick(revokes ? held : all)
         let role = revokes ? nil : self.pick(DriveRole.allCases + [.manager])
+        await self.grant(role, on: item, to: name, as: actor, through: machine)
+    }
+
+    private func grant(
+        _ role: DriveRole?, on item: Item, to name: String, as actor: Session,
+        through machine: SimulatedNode
+    ) async {
+        guard let grant = item.grants[name] else { return }
+        let revokes = role == nil
         let request = self.request(
             actor, revokes ? "DELETE" : "POST",
             "/v1/files/\(item.id)/grants" + (revokes ? "/\(name)" : ""),
@@ -109,6 +118,15 @@ extension AccessWorkload {
                 item.isDeleted.equals(true, since: $0.since) | .maybe
             }
         await self.checker.write(deletes, to: item.isDeleted, request, through: machine)
+        guard deletes else { return }
+        // A new grant must not reveal what is in the trash.
+        let (guest, root) = (self.pickGuest(), self.folders[0])
+        guard let grant = root.grants[guest.user.name], grant.latest == nil else { return }
+        do { try await self.pause(.milliseconds(10)) } catch { return }
+        for role in [DriveRole.viewer, nil] {
+            await self.grant(role, on: root, to: guest.user.name, as: self.admin, through: machine)
+            await self.describe(item, as: guest, through: machine)
+        }
     }
 
     @discardableResult

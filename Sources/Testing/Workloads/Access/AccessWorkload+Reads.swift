@@ -18,7 +18,11 @@ extension AccessWorkload {
             await self.describe(self.pick(self.checker.items), as: guest, through: machine)
         } else {
             let (method, target) = self.pick(listings)
-            let request = self.request(guest, method, target) { $0.reveals(folder, to: guest.user) }
+            let request = self.request(guest, method, target) { model in
+                let isShared =
+                    method == "PROPFIND" ? model.isShared(folder, with: guest.user) : .never
+                return model.reveals(folder, to: guest.user) | (isShared & .maybe)
+            }
             await self.checker.read(request, through: machine)
         }
     }

@@ -101,13 +101,27 @@ struct PermissionModel {
         return result | (inherited ?? .never)
     }
 
+    /// Whether an item is itself shared with a user or their team, in any role. Even an uploader
+    /// knows its name, and can open it as an empty WebDAV folder.
+    func isShared(_ item: Item, with user: User) -> Certainty {
+        func isGranted(to recipient: String) -> Certainty {
+            item.grants[recipient]?.holds(since: self.since) { Certainty($0 != nil) } ?? .never
+        }
+        return user.teams.reduce(isGranted(to: user.name)) { result, team in
+            let isMember = team.role.holds(since: self.accountsSince) { Certainty($0 != nil) }
+            return result | (isMember & isGranted(to: team.name))
+        }
+    }
+
     /// Whether a user may know of an item. One in the trash is hidden from those who got their
     /// grant after its deletion, and may be hidden from others.
     func reveals(_ item: Item, to user: User) -> Certainty {
         let deletions = item.isDeleted.candidates(since: self.since).map {
             $0.value ? $0.acknowledged : nil
         }
-        let deleted = deletions.contains(nil) ? nil : deletions.compactMap { $0 }.max()
+        // Log time counts milliseconds, and a grant as old as the deletion reveals it.
+        let times = deletions.compactMap { $0.map { $0 + .milliseconds(5) } }
+        let deleted = times.count == deletions.count ? times.max() : nil
         return (self.isPresent(item) | .maybe)
             & self.has(user, .viewer, on: item, grantedBy: deleted)
     }
