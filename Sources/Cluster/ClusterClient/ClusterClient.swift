@@ -247,7 +247,9 @@ package final class ClusterClient: Sendable {
             }
             let known = Set(state.nodes.map(\.id))
             let voters = Set((state.groupTable?.groups ?? []).flatMap(\.voters))
-            state.routes.metaNodesChanged(to: voters.filter(known.contains).sorted())
+            let standbys = state.nodes.filter { $0.roles.contains(.meta) && !$0.isRemoved }
+            state.routes.metaNodesChanged(
+                to: voters.filter(known.contains).sorted(), standbys: standbys.map(\.id))
             return nodesAreNewer ? state.nodesChanged : nil
         }
         notify?(self.nodes)

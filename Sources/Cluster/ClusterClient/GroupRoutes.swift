@@ -20,6 +20,9 @@ package struct GroupRoutes: Sendable {
     }
 
     private var metaNodes: [NodeID]
+    /// The nodes that may lead. The group table names the desired voters, and a node that is no
+    /// longer among them leads until another has taken over.
+    private var possibleLeaders: Set<NodeID>
     private let local: NodeID
     private var leaders: [GroupID: Route] = [:]
     /// The round-robin position for groups without a known leader.
@@ -34,6 +37,7 @@ package struct GroupRoutes: Sendable {
         invariant(!metaNodes.isEmpty, "a cluster has meta nodes")
         self.local = local
         self.metaNodes = Self.ordered(metaNodes, local)
+        self.possibleLeaders = Set(metaNodes)
     }
 
     private static func ordered(_ metaNodes: [NodeID], _ local: NodeID) -> [NodeID] {
@@ -41,14 +45,17 @@ package struct GroupRoutes: Sendable {
     }
 
     /// Replaces the voters. An empty list is ignored.
-    package mutating func metaNodesChanged(to metaNodes: [NodeID]) {
-        let ordered = Self.ordered(metaNodes, self.local)
-        guard !ordered.isEmpty, ordered != self.metaNodes else { return }
-        self.metaNodes = ordered
+    ///
+    /// - Parameter standbys: Other nodes with the meta role, which are called if a hint names them.
+    package mutating func metaNodesChanged(to metaNodes: [NodeID], standbys: [NodeID] = []) {
+        guard !metaNodes.isEmpty else { return }
+        let possible = Set(metaNodes + standbys)
+        self.metaNodes = Self.ordered(metaNodes, self.local)
+        self.possibleLeaders = possible
         self.leaders = self.leaders.filter {
-            ordered.contains($0.value.node) && ordered.contains($0.value.firstHop)
+            possible.contains($0.value.node) && possible.contains($0.value.firstHop)
         }
-        self.suspects.formIntersection(ordered)
+        self.suspects.formIntersection(possible)
     }
 
     // MARK: Leaders
@@ -79,7 +86,7 @@ package struct GroupRoutes: Sendable {
     /// - Returns: Whether the hint is followed.
     package mutating func refused(_ route: Route, for group: GroupID, hint: NodeID?) -> Bool {
         self.responded(route.firstHop)
-        guard let hint, hint != route.node, self.metaNodes.contains(hint),
+        guard let hint, hint != route.node, self.possibleLeaders.contains(hint),
             !self.isSuspect(hint) || route.firstHop != self.local
         else {
             self.failed(route, for: group)
@@ -103,7 +110,7 @@ package struct GroupRoutes: Sendable {
     ///
     /// - Returns: Whether it is a new suspect, which the caller must ping until it responds.
     package mutating func suspect(_ node: NodeID) -> Bool {
-        guard node != self.local, self.metaNodes.contains(node) else { return false }
+        guard node != self.local, self.possibleLeaders.contains(node) else { return false }
         self.leaders = self.leaders.filter { $0.value.firstHop != node }
         return self.suspects.insert(node).inserted
     }

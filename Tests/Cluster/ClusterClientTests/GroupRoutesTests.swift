@@ -51,6 +51,14 @@ import Testing
         #expect(self.next == Self.third)
     }
 
+    @Test mutating func `a leader that the group table no longer names is still called`() {
+        self.routes.metaNodesChanged(to: Self.nodes, standbys: [NodeID(4)])
+        #expect(self.follows(4, from: Self.first) == true)
+        #expect(self.next == Route(NodeID(4)))
+        self.routes.metaNodesChanged(to: Self.nodes, standbys: [])
+        #expect(self.next == Self.first, "the node was removed")
+    }
+
     @Test mutating func `only its own failure makes a leader forgotten`() {
         self.routes.answered(Self.third, for: Self.group)
         self.routes.failed(Self.second, for: Self.group)
