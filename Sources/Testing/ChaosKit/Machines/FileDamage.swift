@@ -99,7 +99,9 @@ extension MachineScenario.Fault {
             let log = Substring(try await run.log(of: node).utf8.dropFirst(oldBytes))
             if isRunning {
                 return await run.status(of: node)?.ready == true
-                    && log.contains("found a damaged replica")
+                    && ["found a damaged replica", "local state is corrupt"].contains {
+                        log.contains($0)
+                    }
             }
             isRefusing = mayRefuse && log.contains("holdfast node remove")
             if isRefusing { return true }
