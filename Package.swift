@@ -69,6 +69,7 @@ let all: [Target] = [
     shim("CChecksum"),
     shim("CHooks"),
     shim("CSimulation", "CHooks"),
+    shim("CFuzzing"),
     shim("CThumbnail"),
     shim("CRocksDBShim", "CRocksDB", links: ["rocksdb", "stdc++"]),
     shim("COpenSSLShim", "COpenSSL", links: ["ssl", "crypto"]),
@@ -272,6 +273,12 @@ let all: [Target] = [
     program(
         "Sources/Testing/holdfast-chaos",
         "ChaosKit IORuntime Linearizability Primitives Settings"),
+    program(
+        "Sources/Testing/holdfast-fuzz",
+        """
+        CFuzzing Catalog ChunkProtocol Compression Delta FileClient Formats HTTPSyntax IORuntime
+        NextcloudAPI Node Primitives S3API Settings Signing SyncPlan WebDAV Wire
+        """),
     program(
         "Sources/Testing/holdfast-simulate",
         "IORuntime Primitives RaftSimulation Settings SimulatedRuntime Simulation Workloads"),

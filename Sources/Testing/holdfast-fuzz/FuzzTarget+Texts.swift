@@ -1,0 +1,93 @@
+import CFuzzing
+import Catalog
+import FileClient
+import Formats
+import HTTPSyntax
+import NextcloudAPI
+import Primitives
+import S3API
+import Signing
+import SyncPlan
+import WebDAV
+
+extension FuzzTarget {
+    private static let date = "Sun, 06 Nov 1994 08:49:37 GMT"
+    private static let linkSample: [UInt8] =
+        Array(repeating: 1, count: 15) + [5, 0, 0, 0] + Array("abcd/".utf8)
+        + Array(repeating: 0, count: 35)
+
+    /// The parsers of documents, header values and names.
+    static let texts: [FuzzTarget] = [
+        Self("document.json", #"{"a":[1,-2.5e3,true,null,"\u00e9\ud83d\ude00\n"],"b":{}}"#) {
+            guard let value = JSONValue($0) else { return nil as JSONValue? }
+            if JSONValue(value.bytes) != value { holdfast_fuzz_fail("changes when written") }
+            return value
+        },
+        Self(
+            "document.xml",
+            #"<?xml version="1.0"?><d:a xmlns:d="DAV:" b='c'><e xmlns="f">&amp;&#x41;&#66;</e>"#
+                + "<!-- c --><![CDATA[x]]><g/></d:a>"
+        ) { try XMLElement.read($0) },
+        Self(
+            "document.search",
+            #"<and xmlns="DAV:"><gt><prop><getlastmodified/></prop><literal>1700000000</literal>"#
+                + "</gt><like><prop><displayname/></prop><literal>%a%</literal></like></and>"
+        ) { SearchCondition(try XMLElement.read($0)) },
+        Self(
+            "document.lifecycle",
+            "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/>"
+                + "<NoncurrentVersionExpiration><NoncurrentDays>3</NoncurrentDays>"
+                + "</NoncurrentVersionExpiration></Rule></LifecycleConfiguration>"
+        ) { try LifecycleDocument.read($0) },
+        Self(
+            "document.cors",
+            "<CORSConfiguration><CORSRule><AllowedOrigin>https://*.a</AllowedOrigin><AllowedMethod>"
+                + "GET</AllowedMethod><MaxAgeSeconds>3</MaxAgeSeconds></CORSRule>"
+                + "</CORSConfiguration>"
+        ) { try CORSDocument.read($0) },
+        Self(
+            "document.post-policy",
+            #"{"expiration":"2026-01-01T00:00:00Z","conditions":[{"bucket":"b"},"#
+                + #"["starts-with","$key","a"],["content-length-range",1,10]]}"#
+        ) { try PostPolicy(Base64.encode($0)) },
+        Self(
+            "document.cloudfront-policy",
+            #"{"Statement":[{"Resource":"https://h/a*","Condition":{"DateLessThan":"#
+                + #"{"AWS:EpochTime":1700000000},"IpAddress":{"AWS:SourceIp":"1.2.3.0/24"}}}]}"#
+        ) { try CloudFrontPolicy($0) },
+        Self("document.ignore-rules", "*.tmp\n/a/**/b?/\n![a-c]x\n# c\n") {
+            IgnoreRules($0).matches(Array("a/aaaaaaaaaaaaaaaa/b/c.tmp".utf8), isFolder: false)
+        },
+        Self("document.link-policy", bytes: [Self.linkSample]) {
+            try LinkPolicy(decoding: $0)
+        },
+        Self("header.range", "bytes=0-9", "bytes=-5, 7-") {
+            RangeRequest($0[...])?.resolve(size: 100)
+        },
+        Self("header.content-range", "bytes 0-9/100", "bytes */100") { ContentRange($0[...]) },
+        Self("header.etags", "\"a\", W/\"b\"") { ETagList($0[...]) },
+        Self(
+            "header.date", Self.date, "Sunday, 06-Nov-94 08:49:37 GMT", "Sun Nov  6 08:49:37 1994"
+        ) { HTTPDate.parse($0[...]).map(HTTPDate.text) },
+        .text("header.sigv4-date", "20260101T000000Z", Self.date) {
+            SigV4Date.parse($0) ?? SigV4Date.parseHTTP($0)
+        },
+        .text("header.cache-control", "public, max-age=60, s-maxage=\"5\"", Self.date) {
+            CacheControl(cacheControl: $0, expires: $0, now: Timestamp(milliseconds: 1))
+        },
+        .text("header.parameters", #"form-data; name="a\"b"; x=y"#) { HeaderParameters($0)["x"] },
+        .text("header.if", #"</a> (<urn:uuid:1> ["e"]) (Not <DAV:no-lock>)"#) { IfHeader($0) },
+        .text("text.iso-time", "2026-01-01T00:00:00.123+01:00") { ISOTime.nanoseconds(of: $0) },
+        .text("text.network", "10.0.0.0/8", "2001:db8::1.2.3.4/128") { IPNetwork($0) },
+        .text("text.base64", "YWJjZA==", "YQ") { Base64.decode($0) ?? Base64.decodeForURL($0) },
+        .text("text.base32", "MFRGG") { Base32.decode($0) },
+        .text("text.hex", "00ff") { Hex.decode($0) },
+        Self("text.percent", "a%20b") { PercentCoding.decode($0[...]) },
+        .text("text.item-name", "Straße é.txt") { ItemName($0) },
+        .text("text.names", "ada", "ada@example.com") {
+            _ = (UserName($0), EmailAddress($0), BucketName($0), BearerToken($0), LockToken($0))
+            _ = (AccessKeyID($0), ObjectETag($0), VersionName($0), EdgeAddress($0), RemotePath($0))
+            return ObjectKey($0)
+        },
+    ]
+}

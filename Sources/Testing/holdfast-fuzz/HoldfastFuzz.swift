@@ -1,0 +1,82 @@
+// holdfast-fuzz gives mutated inputs to the parsers that read from clients, peers and disks, and
+// fails if one crashes, hangs or allocates too much. Start with `FuzzTarget`, which lists them.
+// `Fuzzer` runs one target, with inputs from `Mutator`.
+
+import CFuzzing
+import IORuntime
+import Primitives
+import Settings
+
+@main
+enum HoldfastFuzz {
+    private static let usage = """
+        usage: holdfast-fuzz [OPTIONS]
+
+          --target NAME  one target, or those that begin with NAME and a dot (default: all)
+          --seed S       the seed of the mutations (default 1)
+          --seconds N    processor time in total (default: 1,000 inputs per sample)
+          --input HEX    run only this input
+          --verbose      print each target's counts
+
+        Exits with 0 on success, 1 if an input failed, and 2 for a usage error.
+
+        """
+    private static let inputsPerSample = 1000
+    private static let hangSeconds: Int32 = 2
+
+    static func main() {
+        RealEnvironment.run(loopCount: 1) { _ in
+            let parser = OptionParser(
+                flags: ["verbose"], values: ["target", "seed", "seconds", "input"])
+            do throws(OptionError) {
+                return Self.run(try parser.parse(ProgramEnvironment.arguments))
+            } catch {
+                guard error == .helpRequested else { return Self.usageError("\(error)") }
+                Terminal.write(Self.usage, to: .output)
+                return 0
+            }
+        }
+    }
+
+    private static func run(_ options: ParsedOptions) -> Int32 {
+        guard let seed = UInt64(options.value("seed") ?? "1"),
+            let seconds = UInt32(options.value("seconds") ?? "0"),
+            let input = Hex.decode(options.value("input") ?? "")
+        else { return Self.usageError("invalid value for --seed, --seconds or --input") }
+        let all = FuzzTarget.all
+        let name = options.value("target")
+        let exact = all.filter { $0.name == name }
+        let prefix = name.map { $0 + "." } ?? ""
+        let targets = exact.isEmpty ? all.filter { $0.name.hasPrefix(prefix) } : exact
+        guard !targets.isEmpty else { return Self.usageError("no such target") }
+
+        holdfast_fuzz_watch(Self.hangSeconds)
+        var fuzzers = targets.map { Fuzzer($0, seed: seed) }
+        let end = ProgramEnvironment.processorTime + .seconds(seconds)
+        repeat {
+            for index in fuzzers.indices {
+                if options.isGiven("input") {
+                    fuzzers[index].run(input)
+                } else {
+                    let perSample = seconds == 0 ? Self.inputsPerSample : Self.inputsPerSample / 10
+                    fuzzers[index].runMutations(perSample * targets[index].samples.count)
+                }
+            }
+        } while ProgramEnvironment.processorTime < end
+
+        for fuzzer in fuzzers where options.isGiven("verbose") {
+            Terminal.write(fuzzer.line + "\n", to: .output)
+        }
+        let inputCount = fuzzers.reduce(0) { $0 + $1.inputCount }
+        let acceptingCount = fuzzers.count { $0.acceptedCount > 0 }
+        Terminal.write(
+            "\(acceptingCount) of \(fuzzers.count) targets accepted an input\n"
+                + "fuzz: passed inputs=\(inputCount)\n", to: .output)
+        return 0
+    }
+
+    private static func usageError(_ reason: String) -> Int32 {
+        Terminal.write("error: \(reason); see holdfast-fuzz --help\n", to: .errors)
+        return 2
+    }
+}
