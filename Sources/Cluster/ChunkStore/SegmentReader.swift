@@ -97,6 +97,13 @@ struct SegmentIterator: Sendable {
     let sizeBytes: UInt64
     /// The next boundary to examine.
     private(set) var offset: UInt64
+    /// Whether the previous block was unreadable. A dead region gets no further retries, because
+    /// each can take a disk seconds.
+    private var isInDeadRegion = false
+
+    /// How often a block is read before it counts as unreadable. Skipping a header drops an
+    /// acknowledged chunk from the index, so a passing error must not cause that.
+    private static let maxReadAttempts = 16
 
     init(
         _ segment: UInt64, in files: SegmentFiles, from offset: UInt64 = 0,
@@ -122,14 +129,19 @@ struct SegmentIterator: Sendable {
         return nil
     }
 
-    private func bytes(at offset: UInt64) throws(FileError) -> [UInt8] {
-        do throws(FileError) {
-            return try self.file.read(
-                SegmentFormat.maxHeaderBytes, at: offset, fromDevice: self.bypassesPageCache)
-        } catch {
-            guard self.bypassesPageCache, case .system = error else { throw error }
-            return []
+    private mutating func bytes(at offset: UInt64) throws(FileError) -> [UInt8] {
+        for _ in 0..<(self.isInDeadRegion ? 1 : Self.maxReadAttempts) {
+            do throws(FileError) {
+                let bytes = try self.file.read(
+                    SegmentFormat.maxHeaderBytes, at: offset, fromDevice: self.bypassesPageCache)
+                self.isInDeadRegion = false
+                return bytes
+            } catch {
+                guard self.bypassesPageCache, case .system = error else { throw error }
+            }
         }
+        self.isInDeadRegion = true
+        return []
     }
 
     /// Skips to the end of the record at `offset`.
