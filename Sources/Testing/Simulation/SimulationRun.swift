@@ -15,7 +15,7 @@ import Telemetry
 package struct SimulationSettings: Sendable {
     /// How soon after the last transient fault every edge of a connected majority must have served
     /// every workload.
-    package static let livenessBound: Duration = .seconds(60)
+    package static let livenessBound: Duration = .seconds(30)
 
     /// The number of nodes, or `nil` to let the seed choose.
     package var nodeCount: Int?
