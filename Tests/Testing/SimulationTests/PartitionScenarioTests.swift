@@ -280,6 +280,15 @@ struct PartitionScenarioTests {
         }
     }
 
+    @Test func `three nodes store chunks while one is silent`() throws {
+        try APIClient.run(nodeCount: 3) { ada, _ in
+            ada.testbed[2].powerCut()
+            try await ada.wait(.seconds(15))
+            let text = String(repeating: "x", count: 100_000)
+            try await ada.put("ada/a", text)
+        }
+    }
+
     // MARK: Health checks
 
     @Test func `slow disks don't make an edge refuse`() throws {

@@ -73,7 +73,7 @@ package final class ChunkWriter: Sendable {
         let homes = layout.homes(of: partition)
         let scores = self.scores(of: chunk)
         var write = ChunkWrite(set, homes: homes)
-        var reasons: [String] = []
+        var (holders, reasons) = ([NodeID](), [String]())
         await withTaskGroup(of: SendOutcome.self) { group in
             func send(to nodes: [NodeID]) {
                 for node in nodes {
@@ -89,9 +89,13 @@ package final class ChunkWriter: Sendable {
                 }
             }
             send(to: write.start())
-            while write.outcome == .undecided, let outcome = await group.next() {
+            while Self.isOpen(write, holderCount: holders.count, in: layout),
+                let outcome = await group.next()
+            {
                 switch outcome {
-                case .stored(let node): send(to: write.stored(by: node))
+                case .stored(let node):
+                    holders.append(node)
+                    send(to: write.stored(by: node))
                 case .failed(let node, let reason):
                     reasons.append("node \(node): \(reason)")
                     send(to: write.failed(node))
@@ -107,17 +111,30 @@ package final class ChunkWriter: Sendable {
             // Stores that haven't responded may end up with a surplus copy, which is harmless.
             group.cancelAll()
         }
+        let reason = reasons.joined(separator: "; ")
         switch write.outcome {
         case .durable(let holders, let exceptions):
             let isAtHome = exceptions.isEmpty && holders.count == layout.replicaCount
             return (holders, isAtHome ? layout.version : .none)
         case .diskFull:
             self.counters.refusedFull.add()
-            throw .diskFull(
-                "too few stores have free space for a chunk: " + reasons.joined(separator: "; "))
+            throw .diskFull("too few stores have free space for a chunk: \(reason)")
         case .unavailable, .undecided:
-            throw .unavailable(
-                "too few stores accepted a chunk: " + reasons.joined(separator: "; "))
+            if holders.count >= layout.minCopies { return (holders.sorted(), .none) }
+            throw .unavailable("too few stores accepted a chunk: \(reason)")
+        }
+    }
+
+    /// Returns whether more responses can change a write's result.
+    ///
+    /// A store that lost power or is cut off counts as live, so a cluster of three finds out only
+    /// during the write that it must settle for `Layout.minCopies`.
+    private static func isOpen(_ write: ChunkWrite, holderCount: Int, in layout: Layout) -> Bool {
+        switch write.outcome {
+        case .undecided: true
+        case .durable, .diskFull: false
+        case .unavailable:
+            !write.waiting.isEmpty && holderCount + write.waiting.count >= layout.minCopies
         }
     }
 
