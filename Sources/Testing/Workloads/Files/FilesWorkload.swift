@@ -12,9 +12,10 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
     static let name = "files"
     static let buckets = FileClients.names
 
-    private static let clientCount = 3
+    /// The number of folders in use at a time, and of the clients in each.
+    private static let (folderCount, clientCount) = (3, 3)
     /// The longest pause between two bursts of requests, and between two transfers.
-    private static let maxPause: Duration = .seconds(2)
+    private static let maxPause: Duration = .milliseconds(500)
     private static let maxTransferPause: Duration = .seconds(10)
     /// How long the final reads may fail. An interrupted job is resumed within 25 seconds.
     private static let verifyTimeout: Duration = .seconds(120)
@@ -46,7 +47,7 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
 
     func run(until end: Instant) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await self.edit(until: end) }
+            for _ in 0..<Self.folderCount { group.addTask { try await self.edit(until: end) } }
             group.addTask { try await self.transfer(until: end) }
             group.addTask { try await self.watchClocks(until: end) }
             try await group.waitForAll()
@@ -56,15 +57,17 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
     /// Starts requests in bursts, since only those within milliseconds of each other race.
     private func edit(until end: Instant) async throws {
         let clients = self.clients
+        var current: SharedFolder?
         while clients.now < end {
             try await clients.sleep(upTo: Self.maxPause)
-            if self.folders.last?.isRetired != false {
+            guard let folder = current, !folder.isRetired else {
                 guard let (id, path) = await clients.createFolder("work", of: clients.owner) else {
                     continue
                 }
                 self.folders.append(SharedFolder(id: id, path: path, clients))
+                current = self.folders.last
+                continue
             }
-            let folder = self.folders[self.folders.count - 1]
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for _ in 0...clients.random.below(Self.clientCount) {
                     group.addTask { try await self.work(in: folder, until: end) }
@@ -79,10 +82,12 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
         let clients = self.clients
         for _ in 0...clients.random.below(3) where !folder.isRetired && clients.now < end {
             try await clients.sleep(upTo: .milliseconds(5))
-            let user = FolderUser(
-                clients.random.pick(clients.users) ?? clients.owner, in: folder,
-                usesWebDAV: clients.random.chance(self.webDAVProbability))
-            await user.make(clients.random.pick(self.moves) ?? .list)
+            var user = clients.random.pick(clients.users) ?? clients.owner
+            // Some clients give up while their request is still waiting.
+            user.timeout = .seconds(clients.random.pick([2, 6, 6]) ?? 0)
+            await FolderUser(
+                user, in: folder, usesWebDAV: clients.random.chance(self.webDAVProbability)
+            ).make(clients.random.pick(self.moves) ?? .list)
         }
     }
 
