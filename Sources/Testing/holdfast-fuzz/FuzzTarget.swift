@@ -19,7 +19,7 @@ struct FuzzTarget {
     static var all: [FuzzTarget] { Self.messages + Self.protocols + Self.texts + Self.storage }
 
     let name: String
-    let samples: [[UInt8]]
+    var samples: [[UInt8]]
     var hasValidSample = true
     var fixedBytes = 1 << 20
     let parse: @Sendable ([UInt8]) -> Outcome

@@ -49,8 +49,8 @@ struct Fuzzer {
         self.inputCount += 1
         if outcome.isAccepted { self.acceptedCount += 1 }
         guard self.seen.insert(outcome).inserted || isSample else { return }
-        if self.kept.count == Self.maxKeptCount {
-            let sampleCount = self.target.samples.count
+        let sampleCount = self.target.samples.count
+        if self.kept.count == sampleCount + Self.maxKeptCount {
             self.kept.remove(
                 at: sampleCount + self.mutator.number(below: self.kept.count - sampleCount))
         }

@@ -16,6 +16,7 @@ enum HoldfastFuzz {
           --seed S       the seed of the mutations (default 1)
           --seconds N    processor time in total (default: 1,000 inputs per sample)
           --input HEX    run only this input
+          --samples FILE start from the hexadecimal words of FILE that a target accepts, too
           --verbose      print each target's counts
 
         Exits with 0 on success, 1 if an input failed, and 2 for a usage error.
@@ -25,11 +26,15 @@ enum HoldfastFuzz {
     private static let hangSeconds: Int32 = 2
 
     static func main() {
-        RealEnvironment.run(loopCount: 1) { _ in
+        RealEnvironment.run(loopCount: 1) { environment in
             let parser = OptionParser(
-                flags: ["verbose"], values: ["target", "seed", "seconds", "input"])
+                flags: ["verbose"], values: ["target", "seed", "seconds", "input", "samples"])
             do throws(OptionError) {
-                return Self.run(try parser.parse(ProgramEnvironment.arguments))
+                let options = try parser.parse(ProgramEnvironment.arguments)
+                guard let samples = await Self.samples(options.value("samples"), environment) else {
+                    return Self.usageError("cannot read the samples")
+                }
+                return Self.run(options, samples: samples)
             } catch {
                 guard error == .helpRequested else { return Self.usageError("\(error)") }
                 Terminal.write(Self.usage, to: .output)
@@ -38,7 +43,19 @@ enum HoldfastFuzz {
         }
     }
 
-    private static func run(_ options: ParsedOptions) -> Int32 {
+    private static func samples(_ path: String?, _ environment: RealEnvironment) async -> [[UInt8]]?
+    {
+        guard let path else { return [] }
+        let files = environment.files
+        let text = try? await environment.blocking(.disk) { () throws(FileError) in
+            try files.contents(of: path, limit: 16 << 20)
+        }
+        return text?.split { $0 <= 32 }.compactMap {
+            Hex.decode(String(decoding: $0, as: UTF8.self))
+        }
+    }
+
+    private static func run(_ options: ParsedOptions, samples: [[UInt8]]) -> Int32 {
         guard let seed = UInt64(options.value("seed") ?? "1"),
             let seconds = UInt32(options.value("seconds") ?? "0"),
             let input = Hex.decode(options.value("input") ?? "")
@@ -47,10 +64,14 @@ enum HoldfastFuzz {
         let name = options.value("target")
         let exact = all.filter { $0.name == name }
         let prefix = name.map { $0 + "." } ?? ""
-        let targets = exact.isEmpty ? all.filter { $0.name.hasPrefix(prefix) } : exact
+        var targets = exact.isEmpty ? all.filter { $0.name.hasPrefix(prefix) } : exact
         guard !targets.isEmpty else { return Self.usageError("no such target") }
 
         holdfast_fuzz_watch(Self.hangSeconds)
+        for index in targets.indices {
+            let parse = targets[index].parse
+            targets[index].samples += samples.filter { parse($0).isAccepted }
+        }
         var fuzzers = targets.map { Fuzzer($0, seed: seed) }
         let end = ProgramEnvironment.processorTime + .seconds(seconds)
         repeat {

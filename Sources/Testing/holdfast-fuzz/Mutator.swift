@@ -61,7 +61,8 @@ struct Mutator {
         default:
             // Names and keys in binary formats have a length before them.
             var writer = ByteWriter()
-            writer.writeBytes([UInt8](repeating: 0x61, count: [3, 16, 20, 32][length % 4]))
+            let name = String(repeating: "a", count: [3, 16, 20, 32][length % 4])
+            writer.writeString(length > 14 ? "a@b.cd" : name)
             replace(4, writer.bytes)
         }
     }
