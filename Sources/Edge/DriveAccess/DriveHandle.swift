@@ -110,12 +110,16 @@ package struct DriveHandle<Failure: Error> {
     }
 
     /// Moves or renames an item within the drive.
+    ///
+    /// - Parameter mayRestore: Whether a move without a precondition may take its item out of the
+    ///   trash. Otherwise one that races with a deletion would undo it.
     @discardableResult
     package func move(
         _ source: ItemPath, to target: ItemPath, createsParents: Bool = false,
-        replaces: Bool = false, precondition: ItemPrecondition = .none
+        replaces: Bool = false, precondition: ItemPrecondition = .none, mayRestore: Bool = false
     ) async throws(Failure) -> LocatedItem {
-        try await self.change(
+        let precondition = precondition == .none && !mayRestore ? .present : precondition
+        return try await self.change(
             MoveItem(
                 source, to: target, in: self.name, by: self.subject,
                 createsParents: createsParents, replaces: replaces, precondition: precondition))

@@ -181,7 +181,8 @@ package struct FolderRewind: Sendable {
         let drive = self.drives.drive(self.folder.drive, for: subject, deadline: self.deadline)
         switch step {
         case .move(let item, let target, let precondition):
-            try await drive.move(ItemPath(from: item), to: target, precondition: precondition)
+            try await drive.move(
+                ItemPath(from: item), to: target, precondition: precondition, mayRestore: true)
         case .revert(let item, let version, let precondition):
             let path = ItemPath(from: item)
             try await drive.copyFile(path, version: version, to: path, precondition: precondition)

@@ -189,10 +189,8 @@ struct BatchOperations: Sendable {
             return try await drive.setExecutable(
                 change.details?.isExecutable ?? false, of: path, precondition: precondition)
         case .move:
-            // Without a condition, a move would restore an item from the trash.
             return try await drive.move(
-                path, to: change.target, replaces: change.replaces,
-                precondition: precondition == .none ? .present : precondition)
+                path, to: change.target, replaces: change.replaces, precondition: precondition)
         case .copy:
             let needsFreeName = precondition == .none && !change.replaces
             do throws(DriveError) {

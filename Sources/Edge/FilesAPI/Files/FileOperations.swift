@@ -119,7 +119,6 @@ enum FileOperations {
     static func move(_ request: FilesRequest) async throws(Refusal) {
         let source = try request.file
         let document = try await request.document()
-        // A move must not restore an item from the trash.
         let item = try await request.findPresent(source).item
         let target: FileReference
         if try document.text("path") == nil, try document.text("parent_id") == nil {
