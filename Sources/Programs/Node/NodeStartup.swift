@@ -150,9 +150,13 @@ struct NodeStartup: Sendable {
         let follower = ClockFollower(
             cluster.clock, environment: self.environment, loop: self.loop, peers: peers
         ) {
-            // A drained or spare meta node has no replica, so it receives no heartbeats.
-            if let meta, meta.hasReplica(of: .system) { return [] }
             let voters = cluster.groupTable?.descriptor(of: .system)?.voters ?? []
+            // A drained or spare meta node receives no heartbeats. It may still have a replica, if
+            // it lost its vote while it was down.
+            if let meta, meta.hasReplica(of: .system), voters.isEmpty || voters.contains(meta.node)
+            {
+                return []
+            }
             return voters.isEmpty ? initialVoters : voters
         }
         self.loop.spawn { await follower.run() }
