@@ -4,21 +4,12 @@ import TestSupport
 import Testing
 
 struct SeedTests {
-    private static func settings(span: Duration) -> SimulationSettings {
-        var settings = SimulationSettings()
-        settings.span = span
-        return settings
-    }
-
-    /// A virtual minute takes about a second in a release build, and ten in a debug build. Use
-    /// `holdfast-simulate --seeds` to run more.
-    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...6, long: 1...30)
+    /// The runs of `holdfast-simulate --workload objects`. `chaos/seeds` covers the others.
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...3, long: 1...30)
 
     @Test(arguments: Self.seeds)
     func `a seed passes every check`(seed: UInt64) throws {
-        // Long enough for progress even with the slowest networks, where a message can take as long
-        // as an election.
-        let report = try SimulationRun(seed: seed, Self.settings(span: .seconds(45))).run()
+        let report = try SimulationRun(seed: seed).run()
         #expect(report.violations == [])
         #expect(report.checkedOperations > 40)
         #expect(report.stateComparisons > 0)
@@ -37,9 +28,7 @@ struct SeedTests {
         let result = await #expect(
             processExitsWith: .success, observing: [\.standardOutputContent]
         ) {
-            var settings = SimulationSettings()
-            settings.span = .seconds(10)
-            print(try SimulationRun(seed: 5, settings).run().line)
+            print(try SimulationRun(seed: 5).run().line)
             print("hash", "the same text".hashValue)
         }
         let output = String(decoding: try #require(result).standardOutputContent, as: UTF8.self)
