@@ -92,7 +92,8 @@ package enum CopyMoveMethods {
                     depth: try request.depth(default: .infinity), request)
         } catch {
             if let removed { await self.restore(removed, in: target.drive, request) }
-            throw error
+            // The destination has appeared since it was looked up. Only MKCOL answers 405 then.
+            throw error == DAVProblem(DriveRefusal.nameTaken) ? .failed : error
         }
         await FileMethods.respond(
             result, in: target.drive, isNew: target.place == nil || isRenamed, request)

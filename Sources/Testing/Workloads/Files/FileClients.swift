@@ -81,6 +81,6 @@ final class FileClients: @unchecked Sendable {
 
     func fail(_ violation: String) {
         self.note("violation: \(violation)")
-        self.violations.append("files: \(violation)")
+        self.violations.append(violation)
     }
 }
