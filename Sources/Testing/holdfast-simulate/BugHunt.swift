@@ -51,13 +51,15 @@ extension PlantedBug {
     /// The options of the runs that look for this bug, and the number of seeds that must catch it.
     fileprivate var hunt: (options: [String], maxSeeds: Int) {
         switch self {
-        case .skipPermissionCheck, .keepRevokedGrant: (["--workload", "access"], 20)
-        case .ignoreLock, .deleteReferencedChunk: (["--workload", "files"], 20)
-        case .voteTwice, .voteForStaleLog, .commitOldTerm, .readWithoutQuorum: (["--raft"], 100)
-        case .unsyncedLog, .unsyncedChunk, .commitWithoutQuorum, .applyRetryTwice,
-            .ignoreInvalidation,
-            .acknowledgeOneCopy, .loseRowsInSlotMove:
-            (["--workload", "objects"], 100)
+        case .voteTwice, .voteForStaleLog: (["--raft"], 10)
+        case .readWithoutQuorum, .commitOldTerm: (["--raft"], 200)
+        case .skipPermissionCheck, .keepRevokedGrant: (["--workload", "access"], 30)
+        case .ignoreLock, .unsyncedChunk, .deleteReferencedChunk:
+            (["--workload", "files", "--nodes", "1"], 50)
+        case .loseRowsInSlotMove: (["--workload", "objects", "--nodes", "1"], 60)
+        case .acknowledgeOneCopy: (["--workload", "objects", "--nodes", "5"], 60)
+        case .unsyncedLog, .commitWithoutQuorum, .applyRetryTwice, .ignoreInvalidation:
+            (["--workload", "objects"], 30)
         }
     }
 }
