@@ -28,6 +28,8 @@ extension Layout: WireMessage {
         try reader.readVersion(Self.formatVersion)
         let version = LayoutVersion(try reader.read(UInt64.self))
         let replicaCount = Int(try reader.read(UInt8.self))
+        // Empty home sets would take memory without taking input.
+        guard replicaCount > 0 else { throw .invalid(field: "replicas", offset: reader.offset - 1) }
         let partitionBits = Int(try reader.read(UInt8.self))
         guard Self.partitionBitsRange.contains(partitionBits) else {
             throw .invalid(field: "partition bits", offset: reader.offset - 1)

@@ -264,7 +264,11 @@ extension Item: WireMessage {
         let version = try reader.readVersion(upTo: Self.formatVersion)
         self.number = ItemNumber(rawValue: try reader.read())
         self.folder = ItemNumber(rawValue: try reader.read())
-        self.name = try reader.readOptionalMessage() ?? .root
+        let name: ItemName? = try reader.readOptionalMessage()
+        guard name != nil || self.number == .root else {
+            throw .invalid(field: "item name", offset: reader.offset - 1)
+        }
+        self.name = name ?? .root
         self.created = try reader.readTimestamp()
         self.updated = try reader.readTimestamp()
         self.updatedBy = try UserName(from: &reader)
