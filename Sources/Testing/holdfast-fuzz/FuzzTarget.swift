@@ -18,6 +18,17 @@ struct FuzzTarget {
 
     static var all: [FuzzTarget] { Self.messages + Self.protocols + Self.texts + Self.storage }
 
+    private static let formerFailures = [
+        // An item that is not the root and has no name.
+        "wire.Catalog.Item": [
+            "01" + String(repeating: "09", count: 16) + "00" + String(repeating: "00", count: 16)
+                + "03000000616161"
+                + String(repeating: "00", count: 16) + "01" + String(repeating: "00", count: 64)
+        ],
+        // 65,536 home sets of no replicas.
+        "wire.Placement.Layout": ["01" + "0100000000000000" + "0010" + "00000000" + "00000100"],
+    ]
+
     let name: String
     var samples: [[UInt8]]
     var hasValidSample = true
@@ -40,8 +51,10 @@ struct FuzzTarget {
     private static func message<Message: WireMessage>(_ type: Message.Type) -> FuzzTarget {
         // The name of a private type contains an address in parentheses.
         let path = String(reflecting: type).splitBytes(separator: ".").filter { $0.first != "(" }
-        let samples = [0, 1].map { [UInt8](repeating: $0, count: 384) }
         let name = "wire." + path.joined(separator: ".")
+        let samples =
+            [0, 1].map { [UInt8](repeating: $0, count: 384) }
+            + Self.formerFailures[name, default: []].compactMap { Hex.decode($0) }
         return FuzzTarget(name: name, samples: samples, hasValidSample: false) { bytes in
             var reader = ByteReader(bytes)
             guard let encoded = (try? Message(from: &reader))?.encoded else {
