@@ -44,8 +44,7 @@ final class GroupDriver {
     var isFenced = false
     /// Whether the log differs from the majority's. The replica then sends nothing and is rebuilt.
     var hasLogDiverged = false
-    /// The timestamp of the last entry that this node proposed.
-    var lastEntryTime = Timestamp(milliseconds: 0)
+    var logClock = LogClock()
     /// The last entry that every voter's log holds, as reported by the leader.
     var heldByAll = LogIndex.zero
     /// What sync clients have done during this replica's term as leader.
@@ -77,7 +76,8 @@ final class GroupDriver {
             metadata: opened.metadata, applied: opened.applied, now: environment.now)
         self.logSizes = opened.logSizes
         if opened.metadata.isStateRejected { self.replica.loseState() }
-        self.beginAudit(digest: opened.digest)
+        self.beginAudit(digest: opened.position.digest)
+        self.logClock.observe(opened.position.time, at: environment.now)
     }
 
     /// Restarts the comparison with other replicas after a restore or a snapshot.
@@ -215,6 +215,8 @@ struct AppliedRun: Sendable {
     }
     var outcomes: [Outcome] = []
     var through: LogIndex
+    /// The log time of the last entry, or `nil` if none was applied.
+    var time: Timestamp?
     var batchBytes = 0
     var sessionHits = 0
     var error: StoreError?
@@ -241,6 +243,7 @@ extension GroupState {
                     .init(
                         index: entry.index, term: entry.term, results: result.results,
                         digest: ReplicaDigest(state: result.position.digest, log: entry.chain)))
+                run.time = result.position.time
                 invalidated.append((entry.index, result.invalidations))
             } catch {
                 run.error = error

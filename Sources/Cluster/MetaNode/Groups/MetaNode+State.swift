@@ -33,6 +33,7 @@ extension MetaNode {
         guard let driver = self.groups[group] else { return }
         driver.applyingSince = nil
         driver.applied = run.through
+        if let time = run.time { driver.logClock.observe(time, at: self.environment.now) }
         driver.flushing.unflushedBytes += run.batchBytes
         self.disk.wrote(run.batchBytes)
         driver.flushing.lastApplied = self.environment.now

@@ -45,8 +45,9 @@ final class ClockWatch {
     func entryTime(of driver: GroupDriver) -> Timestamp? {
         guard driver.replica.role == .leader else { return self.environment.wallClock }
         guard let time = self.clock.verdict.boundedTime else { return nil }
-        driver.lastEntryTime = max(driver.lastEntryTime, time)
-        return driver.lastEntryTime
+        let now = self.environment.now
+        driver.logClock.observe(time, at: now)
+        return driver.logClock.earliest(at: now)
     }
 
     /// Updates `isOff` in each heartbeat round, and returns whether it changed.

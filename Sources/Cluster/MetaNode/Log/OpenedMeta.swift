@@ -22,8 +22,7 @@ struct OpenedMeta: Sendable {
         /// Whether the log's store has corrupt blocks.
         let isStoreCorrupt: Bool
         let logSizes: LogSizes
-        /// See `AppliedPosition.digest`.
-        let digest: UInt64
+        let position: AppliedPosition
     }
 
     let tables: RaftLogTables
@@ -72,13 +71,13 @@ extension OpenedMeta.Group {
         let members = try MetaError.of { () throws(RaftLogTables.Failure) in
             try state.configuration() ?? settings.firstConfiguration
         }
-        let digest = try MetaError.of { () throws(RaftLogTables.Failure) in
-            try state.durablePosition()?.digest ?? 0
+        let position = try MetaError.of { () throws(RaftLogTables.Failure) in
+            try state.durablePosition() ?? .start
         }
         self.init(
             state: state, metadata: metadata, log: restored.log, applied: applied,
             members: members, finding: restored.finding, isStoreCorrupt: restored.isStoreCorrupt,
-            logSizes: restored.logSizes, digest: digest)
+            logSizes: restored.logSizes, position: position)
     }
 }
 

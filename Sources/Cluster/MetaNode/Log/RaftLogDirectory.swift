@@ -99,6 +99,6 @@ extension RaftLogTables {
         return OpenedMeta.Group(
             state: group.state, metadata: metadata, log: log, applied: group.applied,
             members: group.members, finding: group.finding, isStoreCorrupt: false,
-            logSizes: logSizes, digest: group.digest)
+            logSizes: logSizes, position: group.position)
     }
 }

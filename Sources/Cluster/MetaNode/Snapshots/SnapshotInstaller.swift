@@ -170,6 +170,7 @@ final class SnapshotInstaller {
         let former = driver.state
         driver.resume(from: exchange, with: state, members, self.settings, self.environment)
         meta.comparison.restart(driver, digest: position.digest, on: meta)
+        driver.logClock.observe(position.time, at: self.environment.now)
         meta.states.put(state)
         meta.resume(driver)
         self.counters.installed.add()
