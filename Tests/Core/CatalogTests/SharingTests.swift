@@ -173,6 +173,16 @@ import Testing
         #expect(unwrap(try group.view.shareNotices(limit: 9).first).change > granted.change)
     }
 
+    @Test func `two grants together don't reveal a folder that neither does`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("top/secret/a"), createsParents: true))
+        let file = try world.change(self.grant(.viewer, on: path("top/secret/a"), world)).item
+        try world.change(DeleteItem(path("top/secret"), in: world.drive, by: ada))
+        world.group.pass(.seconds(1))
+        try world.change(self.grant(.viewer, on: path("top"), world))
+        #expect(try self.find(ItemPath(from: file.number), world).found?.place.folders == [])
+    }
+
     @Test func `managers can't extend their own access`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a/b"), createsParents: true))

@@ -79,12 +79,16 @@ struct ItemAccess {
     }
 
     /// Adds a grant on an item further down the path. The strongest role wins.
-    mutating func add(_ grant: Grant, on item: ItemNumber) {
+    ///
+    /// - Parameter deletion: The earliest time at which an ancestor of the item went to the trash.
+    mutating func add(_ grant: Grant, on item: ItemNumber, belowDeletionAt deletion: Timestamp?) {
         // An uploader can't read, so that role reveals neither history nor ancestors.
         if grant.role >= .viewer {
             if self.role == .uploader {
                 (self.top, self.since) = (item, grant.moment)
             } else if let since, grant.change < since.change {
+                // The older grant doesn't reveal a deleted ancestor that the newer one hides.
+                if let deletion, !self.seesHistory(at: deletion) { self.top = item }
                 self.since = grant.moment
             }
         }

@@ -65,14 +65,18 @@ package struct DriveView {
         let role = subject.teams.first { $0.team.owner == owner }?.role
         var rights = role.map { ItemAccess($0, inDriveOf: owner) }
         let recipients = [subject.user] + subject.teams.map(\.team)
+        var firstDeletion: Timestamp?
         for item in items {
             if let moved = item.shared { rights?.narrow(to: moved) }
             for grant in try self.grants(on: item.number, to: recipients) {
                 if rights == nil {
                     rights = ItemAccess(grant, on: item.number, ownedBy: owner)
                 } else {
-                    rights?.add(grant, on: item.number)
+                    rights?.add(grant, on: item.number, belowDeletionAt: firstDeletion)
                 }
+            }
+            if case .deleted(let time, _) = item.state {
+                firstDeletion = min(time, firstDeletion ?? time)
             }
         }
         return rights
