@@ -107,11 +107,10 @@ private struct FoundState {
         }
         do throws(RaftLogTables.Failure) {
             let applied = try state.durablyApplied()
+            let members = try state.configuration() ?? settings.firstConfiguration
             // Otherwise the replay would stop at the same corrupt block as the last process. A sole
             // voter keeps its state, because nothing could replace it.
-            if settings.isAfterDiskFailure,
-                try (state.configuration() ?? settings.firstConfiguration).voters != [settings.node]
-            {
+            if settings.isAfterDiskFailure, members.voters != [settings.node] {
                 let found: String?
                 do throws(StoreError) { found = try state.findCorruption() } catch {
                     throw .store(error)
