@@ -96,7 +96,6 @@ struct ChunkIndex: Sendable {
         try self.store.get(Self.chunks, Self.key(name)).map(Self.location(from:))
     }
 
-    /// Returns the position before which every record is indexed.
     /// Reads every row, so that the store verifies all of its blocks.
     func verify() throws(StoreError) {
         for family in Self.options.families {
@@ -105,6 +104,7 @@ struct ChunkIndex: Sendable {
         }
     }
 
+    /// Returns the position before which every record is indexed.
     func watermark() throws(StoreError) -> Position {
         guard let value = try self.store.get(Self.metadata, Self.watermarkKey) else {
             return .start
