@@ -50,7 +50,7 @@ package actor ChaosHistory {
     private var lastAcknowledgement: Instant
     /// The buckets that have acknowledged a write since the last kill.
     private var recoveredBuckets: Set<Int> = []
-    /// For each bucket, when the latest of its acknowledged writes began.
+    /// The start of each bucket's latest acknowledged write.
     private var latestWrites: [Int: Instant] = [:]
 
     package init(bucketCount: Int, on loop: any EventLoop) {

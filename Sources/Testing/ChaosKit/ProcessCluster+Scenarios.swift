@@ -86,7 +86,7 @@ extension ProcessCluster {
     nonisolated func compile(_ tool: String, _ options: [String] = [])
         async throws(ProcessClusterError)
     {
-        let root = #filePath.split(separator: "/").dropLast(4).joined(separator: "/")
+        let root = #filePath.splitBytes(separator: "/").dropLast(4).joined(separator: "/")
         let (source, output) = ("/\(root)/chaos/tools/\(tool).c", "\(self.plan.directory)/\(tool)")
         try await self.execute("clang", ["-O1", "-o", output, source] + options)
     }

@@ -224,7 +224,7 @@ extension SimulationDriver {
     private var majority: [SimulatedNode] {
         self.machines.filter { machine in
             self.isHealthy(machine)
-                && !self.plan.permanentFaults.contains { $0.machine == machine.index }
+                && !self.plan.permanentFailures.contains { $0.machine == machine.index }
         }
     }
 
@@ -235,7 +235,7 @@ extension SimulationDriver {
         for machine in self.cluster.machines + self.cluster.caches.map(\.machine) {
             machine.correctWallClock()
         }
-        for (machine, fault) in self.plan.permanentFaults {
+        for (machine, fault) in self.plan.permanentFailures {
             let majority = self.majority.shuffled(using: &self.generator)
             fault.inject(at: self.machines[machine], outside: majority, in: self.simulator)
         }

@@ -35,7 +35,7 @@ package struct SimulationPlan: Sendable {
     /// The machine whose disk flips reads or misdirects writes. It is one of those named here.
     package private(set) var corruptingDisk: Int?
     /// The faults that begin when the others heal, and under which the rest must serve.
-    package private(set) var permanentFaults: [(machine: Int, fault: PermanentFault)] = []
+    package private(set) var permanentFailures: [(machine: Int, fault: PermanentFailure)] = []
 
     /// The generator for choices made during the run.
     private(set) var generator: SeededGenerator
@@ -77,7 +77,7 @@ package struct SimulationPlan: Sendable {
     private mutating func addDiskErrors(span: Duration, _ seed: SeededGenerator) {
         var generator = seed
         let loss =
-            self.rottingDisk ?? self.failingDisk?.machine ?? self.permanentFaults.first?.machine
+            self.rottingDisk ?? self.failingDisk?.machine ?? self.permanentFailures.first?.machine
         let rates = FaultRates.diskErrors(
             corrupting: self.cluster.nodeCount >= 5 ? loss : nil, &generator)
         let drawn = FaultPlan(
@@ -96,11 +96,11 @@ package struct SimulationPlan: Sendable {
 
     /// A use for one of the failures that a cluster tolerates.
     private enum Loss {
-        case nothing, extraNode, failingDisk, lostDisk, rottingDisk, permanentFault
+        case nothing, extraNode, failingDisk, lostDisk, rottingDisk, permanentFailure
 
         static let choices: [Loss] = [
             .nothing, .extraNode, .extraNode, .failingDisk, .lostDisk, .rottingDisk,
-            .permanentFault, .permanentFault, .permanentFault,
+            .permanentFailure, .permanentFailure, .permanentFailure,
         ]
     }
 
@@ -114,9 +114,9 @@ package struct SimulationPlan: Sendable {
             case .lostDisk: self.lostDisk = (machine, time)
             // With fewer nodes, a write can be acknowledged with fewer than three copies.
             case .rottingDisk: if self.cluster.nodeCount >= 5 { self.rottingDisk = machine }
-            case .permanentFault:
-                let fault = self.generator.pick(PermanentFault.allCases) ?? .killed
-                self.permanentFaults.append((machine, fault))
+            case .permanentFailure:
+                let fault = self.generator.pick(PermanentFailure.allCases) ?? .killed
+                self.permanentFailures.append((machine, fault))
             }
         }
     }

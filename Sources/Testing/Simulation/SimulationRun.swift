@@ -66,14 +66,14 @@ package struct SimulationReport: Sendable {
     package var faultCount: Int {
         let plan = self.plan
         let single = [plan.powerCut, plan.failingDisk?.time, plan.lostDisk?.time]
-        return plan.faults.events.count + plan.permanentFaults.count + single.count { $0 != nil }
+        return plan.faults.events.count + plan.permanentFailures.count + single.count { $0 != nil }
     }
 
     /// The report as one line.
     package var line: String {
         let milliseconds = self.time.wholeNanoseconds / 1_000_000
         let workloads = self.plan.workloads.map { $0.name }.joined(separator: ",")
-        let permanent = self.plan.permanentFaults.map(\.fault.rawValue).joined(separator: ",")
+        let permanent = self.plan.permanentFailures.map(\.fault.rawValue).joined(separator: ",")
         let rare = self.rarePaths.map { "\($0)" }.joined(separator: ",")
         return "seed \(self.seed): \(self.passed ? "ok" : "FAILED")"
             + " operations=\(self.checkedOperations) faults=\(self.faultCount)"

@@ -60,7 +60,8 @@ package struct APIUser: Sendable {
             let cluster = access.metadata.cluster
             return try await access.metadata.mappingErrors { () throws(ClusterError) in
                 let key = try await cluster.generateBucketKey(for: user.drive, deadline: deadline)
-                return (key.bytes, try await cluster.owner(of: user.slot, deadline: deadline))
+                let group = try await cluster.owner(of: user.slot, deadline: deadline)
+                return (key.bytes, group)
             }
         }
         guard let (wrappedKey, group) = try reply?.get() else {

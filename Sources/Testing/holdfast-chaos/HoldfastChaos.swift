@@ -166,7 +166,7 @@ enum HoldfastChaos {
         let base = ProgramEnvironment.variable("TMPDIR") ?? "/tmp"
         var directory =
             directory ?? "\(base)/holdfast-chaos-\(Hex.encode(environment.randomBytes(6)))"
-        if !directory.hasPrefix("/"), let current = ProgramEnvironment.currentDirectory {
+        if !directory.hasBytePrefix("/"), let current = ProgramEnvironment.currentDirectory {
             directory = current + "/" + directory
         }
         guard let program = HoldfastProgram.path else {

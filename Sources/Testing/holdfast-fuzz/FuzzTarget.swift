@@ -1,5 +1,5 @@
 import CFuzzing
-import Node  // Links the modules of every role, and with them their messages.
+import Node
 import Primitives
 import Wire
 
@@ -16,6 +16,7 @@ struct FuzzTarget {
     /// it has freed again counts too.
     static let bytesPerInputByte = 1024
 
+    /// Importing `Node` links the modules of every role, and with them their messages.
     static var all: [FuzzTarget] { Self.messages + Self.protocols + Self.texts + Self.storage }
 
     private static let formerFailures = [

@@ -17,7 +17,7 @@ struct TimelineTests {
 
     @Test func `the page shows a failure, and escapes faults and the report`() {
         var record = TimelineRecord()
-        record.addFault("cut 1 <- 2", during: .seconds(65) ... .seconds(70))
+        record.add(fault: "cut 1 <- 2", during: .seconds(65) ... .seconds(70))
         let verdict = Verdict(.failed, lines: ["lost a&b"])
         let html = VerdictPage("partitions", verdict, record, span: .seconds(90)).html
         #expect(html.contains("<title>partitions: FAILED</title>"))

@@ -30,7 +30,8 @@ struct SwarmTests {
         #expect(Set(plans.map(\.cluster.nodeCount)).isSuperset(of: [1, 3, 5, 7]))
         #expect(Set(plans.map(\.cacheCount)) == [0, 1, 2])
         #expect(
-            Set(plans.flatMap { $0.permanentFaults.map(\.fault) }) == Set(PermanentFault.allCases))
+            Set(plans.flatMap { $0.permanentFailures.map(\.fault) })
+                == Set(PermanentFailure.allCases))
     }
 
     @Test(arguments: DiskError.allCases)

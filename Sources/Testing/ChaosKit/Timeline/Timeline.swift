@@ -22,7 +22,7 @@ package final class Timeline: Sendable {
     package func fault(_ summary: String, since began: Instant? = nil) {
         let now = self.elapsed
         let time = min(began.map { $0 - self.start } ?? now, now)...now
-        self.state.withLock { $0.addFault(summary, during: time) }
+        self.state.withLock { $0.add(fault: summary, during: time) }
     }
 
     /// Records a read or a write that has just ended.

@@ -33,7 +33,7 @@ package struct TimelineRecord: Sendable {
 
     package var total: Tally { self.intervals.reduce(into: Tally()) { $0.add($1) } }
 
-    package mutating func addFault(_ summary: String, during time: ClosedRange<Duration>) {
+    package mutating func add(fault summary: String, during time: ClosedRange<Duration>) {
         self.faults.append(Fault(summary: summary, time: time))
     }
 

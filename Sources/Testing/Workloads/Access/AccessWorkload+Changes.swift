@@ -167,7 +167,7 @@ extension AccessWorkload {
         await self.checker.read(request, through: machine) { response, model in
             guard case .array(let files) = response.json?["files"] else { return false }
             target = files.first?["origin_url"]?.text.map {
-                "/" + $0.split(separator: "/", maxSplits: 2).suffix(1).joined()
+                "/" + $0.splitBytes(separator: "/", maxSplits: 2).suffix(1).joined()
             }
             return model.allows(guest.user, .viewer, on: file) != Certainty(target == nil)
         }

@@ -48,7 +48,7 @@ struct PermissionModel {
     let owner: String
     /// The oldest state of items, grants and links that a response may reflect.
     let since: Instant
-    /// The same for users, their sessions and their teams, which edges cache.
+    /// The oldest state of users, their sessions and their teams, which edges cache.
     let accountsSince: Instant
 
     func isEnabled(_ user: User) -> Certainty {

@@ -3,7 +3,7 @@ import SimulatedRuntime
 
 /// A fault of a machine outside the connected majority, which doesn't heal while the majority is
 /// checked (compare the liveness mode of TigerBeetle's simulator).
-package enum PermanentFault: String, Sendable, CaseIterable {
+package enum PermanentFailure: String, Sendable, CaseIterable {
     case killed
     case powerless
     case paused
