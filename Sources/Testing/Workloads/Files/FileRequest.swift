@@ -45,7 +45,8 @@ struct FileRequest {
         case 404: return .refused([.missing])
         // WebDAV reports a missing folder or a moved item with these too.
         case 403, 405, 409, 412:
-            let isVague = self.isWebDAV || response.json?["code"]?.text == "folder-gone"
+            let type = response.json?["type"]?.text ?? ""
+            let isVague = self.isWebDAV || type.hasByteSuffix("/folder-gone")
             return .refused(isVague ? [.conflict, .missing] : [.conflict])
         case 423: return .refused([.locked])
         case 408, 429: return .failed
