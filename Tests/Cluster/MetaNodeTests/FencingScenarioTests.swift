@@ -80,6 +80,8 @@ struct FencingScenarioTests {
             let end = try await Self.anchor(on: wrong, in: world)
             let own = world.nodes[wrong.index]
             let name = try #require(BucketName("bucket-0"))
+            // Otherwise a heartbeat with the real digests could lift the fence too early.
+            world.simulator.network.isolate(wrong)
             let heard = try await world.ask(wrong) { process -> [Bool] in
                 let meta = process.meta
                 func follow() async -> FollowResponse? {
@@ -108,6 +110,7 @@ struct FencingScenarioTests {
             }
             #expect(heard == [Bool](repeating: true, count: 5))
             // The peers' real digests lift the fence.
+            world.simulator.network.heal()
             let meta = try #require(world.process(wrong)?.meta)
             try await world.waitAsync("it answers again") {
                 try await world.ask(wrong) { _ in

@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test func `a failed sign-in doesn't reveal whether the user exists`() throws {
-        try APIClient.run(withSlotsFor: ["missing"]) { ada, _ in
+        try APIClient.run(hasAllSlots: true) { ada, _ in
             var details: Set<String> = []
             let password = APIClient.password
             for (name, password) in [("ada", "wrong"), ("missing", password), ("A_A", password)] {

@@ -166,6 +166,8 @@ extension AccessWorkload {
         var target: String?
         await self.checker.read(request, through: machine) { response, model in
             guard case .array(let files) = response.json?["files"] else { return false }
+            // Each file has its own status, and one of 500 or more says nothing about permissions.
+            if files.first?["problem"]?["status"]?.integer(as: Int.self) ?? 0 >= 500 { return true }
             target = files.first?["origin_url"]?.text.map {
                 "/" + $0.splitBytes(separator: "/", maxSplits: 2).suffix(1).joined()
             }
