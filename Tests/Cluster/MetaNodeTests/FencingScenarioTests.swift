@@ -99,8 +99,9 @@ struct FencingScenarioTests {
                 if case .invalidations = await follow() { followedBefore = true }
                 Self.contradict(
                     process, by: others, at: end.index, ReplicaDigest(state: 1, log: end.chain))
-                // The claims are processed before this returns.
-                _ = await meta.replicaReports()
+                for _ in 0..<100 where meta.counters.fences.value == 0 {
+                    try? await meta.loop.sleep(for: .milliseconds(1))
+                }
                 let followed = await follow()
                 return [
                     answeredBefore, followedBefore, meta.counters.fences.value == 1,

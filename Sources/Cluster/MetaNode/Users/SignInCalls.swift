@@ -82,6 +82,11 @@ final class SignInCalls: Sendable {
             group: request.group, commands: [CatalogCommand(session).encoded])
         switch await meta.propose(proposal) {
         case .applied(_, let results):
+            // The slot may have moved since the user was read. That isn't a wrong password.
+            if case .slotNotOwned? = results.first?.read(as: CommandRefusal.self) {
+                forgive()
+                return Self.response(.slotNotOwned)
+            }
             guard results.first?.read(as: CreateUserSession.Outcome.self) == .signedIn else {
                 return Self.response(terms.proof == nil ? .wrongPassword : .codeNeeded)
             }
