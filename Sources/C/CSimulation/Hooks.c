@@ -10,6 +10,10 @@ void holdfast_simulation_set_hooks(holdfast_hook_callback callback, void *contex
     current_context = context;
 }
 
-bool holdfast_simulation_hook(uint32_t hook) {
+static bool ask(uint32_t hook) {
     return current_callback != NULL && current_callback(current_context, hook);
 }
+
+extern bool (*holdfast_simulation_hook)(uint32_t hook);
+
+__attribute__((constructor)) static void install(void) { holdfast_simulation_hook = ask; }
