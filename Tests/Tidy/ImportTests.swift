@@ -70,7 +70,7 @@ struct ImportTests {
         let importers = self.modules.filter { $0.dependencies.contains("CSimulation") }
         #expect(importers.map(\.name) == ["SimulatedRuntime"])
         let definitions = try SourceTree.search(
-            #"^bool holdfast_simulation_hook\("#, in: ["Sources"])
+            #"holdfast_simulation_hook ="#, in: ["Sources"])
         #expect(definitions.map(\.path) == ["Sources/C/CSimulation/Hooks.c"])
     }
 
