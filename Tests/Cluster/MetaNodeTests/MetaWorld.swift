@@ -25,6 +25,15 @@ final class MetaWorld: Sendable {
         let environment: SimulatedEnvironment
         let meta: MetaNode
         let client: ClusterClient
+
+        /// Proposes a command to this node's replica of group 1. Returns whether it was applied.
+        @discardableResult
+        func propose(_ operation: CatalogOperation) async -> Bool {
+            let commands = [CatalogCommand(operation: operation).encoded]
+            let reply = await self.meta.propose(
+                ProposeRequest(group: GroupID(1), commands: commands))
+            return if case .applied? = reply { true } else { false }
+        }
     }
 
     let simulator: Simulator

@@ -41,8 +41,7 @@ final class SignInCalls: Sendable {
         case .success(.answer(let answer, _)): account = answer.found(by: UserQuery.self)
         case .failure(let error):
             forgive()
-            return .refused(
-                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
+            return Self.unavailable("cannot read the group's state: \(error)")
         }
         let proof = SHA256.hash(request.passwordKey)
         guard let password = account?.password, ConstantTime.equal(proof, password.sha256) else {
@@ -60,7 +59,8 @@ final class SignInCalls: Sendable {
             return Self.response(.codeNeeded)
         case .failure(.none): break
         case .failure(.unreadable(let reason)):
-            return .refused(code: MetaCallRefusal.state, message: reason)
+            forgive()
+            return Self.unavailable(reason)
         }
         // Only the command can tell whether a code was used before, so keep counting until then.
         if terms.proof == nil { forgive() }
@@ -82,17 +82,21 @@ final class SignInCalls: Sendable {
             group: request.group, commands: [CatalogCommand(session).encoded])
         switch await meta.propose(proposal) {
         case .applied(_, let results):
-            // The slot may have moved since the user was read. That isn't a wrong password.
-            if case .slotNotOwned? = results.first?.read(as: CommandRefusal.self) {
-                forgive()
-                return Self.response(.slotNotOwned)
-            }
-            guard results.first?.read(as: CreateUserSession.Outcome.self) == .signedIn else {
+            let result = results.first ?? .refused(.malformed)
+            let outcome = result.read(as: CreateUserSession.Outcome.self)
+            if outcome == .signInRefused {
                 return Self.response(terms.proof == nil ? .wrongPassword : .codeNeeded)
             }
+            // No other result says anything against the credentials.
             if terms.proof != nil { forgive() }
-            self.attempts.withLock { $0.succeeded(for: request.user, at: request.address) }
-            return Self.response(.signedIn)
+            if outcome == .signedIn {
+                self.attempts.withLock { $0.succeeded(for: request.user, at: request.address) }
+                return Self.response(.signedIn)
+            }
+            if case .slotNotOwned? = result.read(as: CommandRefusal.self) {
+                return Self.response(.slotNotOwned)
+            }
+            return Self.unavailable("cannot create the session: \(result)")
         case .refused(let refusal): return Self.response(.refused(refusal))
         case nil:
             return .refused(
@@ -115,10 +119,11 @@ final class SignInCalls: Sendable {
             QueryRequest(
                 group: request.group, freshness: .linearizable,
                 query: AnyQuery(TwoFactorQuery(of: request.user))))
-        guard case .success(.answer(let answer, _)) = found else {
-            return .failure(.unreadable("cannot read the user's two-factor settings"))
-        }
-        guard let factor = answer.found(by: TwoFactorQuery.self) else { return .failure(.none) }
+        // There is no result if the slot has moved since the user was read.
+        guard case .success(.answer(let answer, _)) = found,
+            let result = answer.result(of: TwoFactorQuery.self)
+        else { return .failure(.unreadable("cannot read the user's two-factor settings")) }
+        guard let factor = result.found else { return .failure(.none) }
         guard let code = request.code else { return .success(nil) }
         do throws(UnwrapError) {
             return .success(
@@ -129,5 +134,10 @@ final class SignInCalls: Sendable {
 
     private static func response(_ answer: SignInResponse) -> PeerReply {
         .response(PeerResponse(head: answer.encoded))
+    }
+
+    /// Returns a refusal that the edge retries, and finally reports as 503.
+    private static func unavailable(_ reason: String) -> PeerReply {
+        .refused(code: MetaCallRefusal.state, message: reason)
     }
 }
