@@ -22,9 +22,7 @@ extension MetaNode {
         for group in self.groupOrder {
             guard let driver = self.groups[group] else { continue }
             if self.rebuildIfLogDiverged(driver) || self.handOverIfFenced(driver)
-                || self.changeMembersIfDue(driver)
-                || self.handOverForClock(driver) || self.handOverForDiskSpace(driver)
-                || self.handOverForPacketLoss(driver) || self.handOverForSlowDisk(driver, at: now)
+                || self.changeMembersIfDue(driver) || self.handOverIfImpaired(driver, at: now)
             {
                 continue
             }
@@ -75,67 +73,35 @@ extension MetaNode {
         return true
     }
 
-    /// Transfers leadership if this node's clock is skewed. Returns whether a transfer started.
-    private func handOverForClock(_ driver: GroupDriver) -> Bool {
-        guard self.clockWatch.isOff, driver.replica.role == .leader,
-            let successor = driver.successor(where: {
-                self.disk.hasFreeSpace($0.node) && self.clock.mayLead($0.node)
+    /// Transfers leadership if another voter would lead better. Returns whether a transfer started.
+    private func handOverIfImpaired(_ driver: GroupDriver, at now: Instant) -> Bool {
+        func handOver(because reason: String, to isBetter: (NodeID) -> Bool = { _ in true }) -> Bool
+        {
+            let successor = driver.successor {
+                isBetter($0.node) && self.disk.hasFreeSpace($0.node)
                     && driver.audit.isConsistent($0.node)
-            })
-        else { return false }
-        self.logger.info(
-            "transferring leadership because of clock skew",
-            ["group": "\(driver.group)", "to": "\(successor)"])
-        self.counters.clockHandovers.add()
-        self.post(.transfer(driver.group, to: successor))
-        return true
-    }
-
-    /// Transfers leadership if this disk is low and a majority has free space. Returns whether a
-    /// transfer started.
-    private func handOverForDiskSpace(_ driver: GroupDriver) -> Bool {
-        guard driver.replica.role == .leader, self.disk.space != .ample,
-            self.disk.majorityHasFreeSpace(of: self.metaNodes, without: self.node),
-            let successor = driver.successor(where: {
-                self.disk.hasFreeSpace($0.node) && driver.audit.isConsistent($0.node)
-            })
-        else { return false }
-        self.logger.info(
-            "transferring leadership because disk space is low",
-            ["group": "\(driver.group)", "to": "\(successor)"])
-        self.post(.transfer(driver.group, to: successor))
-        return true
-    }
-
-    /// Transfers leadership to a well-connected voter if this node loses packets. Returns whether a
-    /// transfer started.
-    private func handOverForPacketLoss(_ driver: GroupDriver) -> Bool {
-        guard self.links.mustYield, driver.replica.role == .leader,
-            let successor = driver.successor(where: {
-                self.links.isWellConnected($0.node) && self.disk.hasFreeSpace($0.node)
-                    && driver.audit.isConsistent($0.node)
-            })
-        else { return false }
-        self.logger.info(
-            "transferring leadership because of packet loss",
-            ["group": "\(driver.group)", "to": "\(successor)"])
-        self.post(.transfer(driver.group, to: successor))
-        return true
-    }
-
-    /// Transfers leadership if this node's log writes are slow. A voter whose own are slow declines
-    /// to take over. Returns whether a transfer started.
-    private func handOverForSlowDisk(_ driver: GroupDriver, at now: Instant) -> Bool {
-        guard self.logQueue.isSlow(at: now), driver.replica.role == .leader,
-            let successor = driver.successor(where: {
-                self.disk.hasFreeSpace($0.node) && driver.audit.isConsistent($0.node)
-            })
-        else { return false }
-        self.logger.warning(
-            "transferring leadership because the disk is slow",
-            ["group": "\(driver.group)", "to": "\(successor)"])
-        self.post(.transfer(driver.group, to: successor))
-        return true
+            }
+            guard let successor else { return false }
+            self.logger.warning(
+                "transferring leadership because of \(reason)",
+                ["group": "\(driver.group)", "to": "\(successor)"])
+            self.post(.transfer(driver.group, to: successor))
+            return true
+        }
+        guard driver.replica.role == .leader else { return false }
+        if self.clockWatch.isOff, handOver(because: "clock skew", to: self.clock.mayLead) {
+            self.counters.clockHandovers.add()
+            return true
+        }
+        let isDiskLow =
+            self.disk.space != .ample
+            && self.disk.majorityHasFreeSpace(of: self.metaNodes, without: self.node)
+        if isDiskLow, handOver(because: "low disk space") { return true }
+        if self.links.mustYield, handOver(because: "packet loss", to: self.links.isWellConnected) {
+            return true
+        }
+        // A voter whose own disk is slow declines to take over.
+        return self.logQueue.isSlow(at: now) && handOver(because: "a slow disk")
     }
 
     /// Transfers leadership to the preferred voter once it has kept up for `handBackDelay`. Failed
