@@ -12,6 +12,9 @@ import Telemetry
 /// the nodes that existed when it was written. After a cluster-wide power failure, nodes added
 /// later couldn't find each other to form a quorum, and a removed node could connect until group 0
 /// responds.
+///
+/// The last line is a checksum, because a removal is permanent: one flipped bit could otherwise ban
+/// a live node. A file that was edited by hand or saved by an earlier release has no such line.
 package final class KnownNodes: Sendable {
     private struct State {
         var addresses: [NodeID: SocketAddress] = [:]
@@ -26,6 +29,7 @@ package final class KnownNodes: Sendable {
     private let writing = Mutex<Void>(())
 
     private static let removedWord = "removed"
+    private static let checksumPrefix = "checksum "
 
     package init() {}
 
@@ -98,9 +102,13 @@ package final class KnownNodes: Sendable {
         identityDirectory + "/" + NodeIdentity.File.nodes
     }
 
+    private static func checksumLine(of text: String) -> String {
+        Self.checksumPrefix + String(CRC32C.of(Array(text.utf8)))
+    }
+
     /// Loads what an earlier process saved. Blocks.
     ///
-    /// - Throws: `NodeError.file` if the file exists but is unreadable or malformed.
+    /// - Throws: `NodeError.file` if the file exists but is unreadable, corrupt or malformed.
     package func read(
         from identityDirectory: String, _ files: any FileSystem
     ) throws(NodeError) {
@@ -113,7 +121,15 @@ package final class KnownNodes: Sendable {
         var addresses: [NodeID: SocketAddress] = [:]
         var roles: [NodeID: NodeRoles] = [:]
         var removed: [NodeID] = []
-        for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
+        let remedy = "Delete the file to fall back on the peers in node.conf"
+        var lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
+        if let last = lines.last, last.hasPrefix(Self.checksumPrefix) {
+            lines.removeLast()
+            guard last == Self.checksumLine(of: lines.map { $0 + "\n" }.joined()) else {
+                throw .file("\(path) doesn't match its checksum. \(remedy)")
+            }
+        }
+        for line in lines {
             let words = line.split(separator: " ", omittingEmptySubsequences: false)
             // Earlier releases saved no roles.
             let listed =
@@ -130,8 +146,7 @@ package final class KnownNodes: Sendable {
             }
             throw .file(
                 "\(path) is malformed: each line must be a node ID followed by an address or "
-                    + "\"\(Self.removedWord)\". Delete the file to fall back on the peers in "
-                    + "node.conf")
+                    + "\"\(Self.removedWord)\". \(remedy)")
         }
         self.update(addresses: addresses, roles: roles, removed: removed)
     }
@@ -150,7 +165,8 @@ package final class KnownNodes: Sendable {
                     return "\(node.rawValue) \(address)\(roles ?? "")\n"
                 }.joined()
                 + state.removed.sorted().map { "\($0.rawValue) \(Self.removedWord)\n" }.joined()
-            try files.replace(Self.path(identityDirectory), with: Array(text.utf8))
+            let contents = text + Self.checksumLine(of: text) + "\n"
+            try files.replace(Self.path(identityDirectory), with: Array(contents.utf8))
         }
     }
 }

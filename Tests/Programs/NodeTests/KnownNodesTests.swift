@@ -48,7 +48,7 @@ import Testing
         #expect(try self.read(disk).addresses == [NodeID(6): Self.sixth])
         #expect(
             try disk.files.contents(of: "/identity/nodes")
-                == Array("6 10.0.0.6:9206\n5 removed\n".utf8))
+                == Array("6 10.0.0.6:9206\n5 removed\nchecksum 43895741\n".utf8))
     }
 
     @Test func `recorded roles survive a restart, and until then only voters have one`() throws {
@@ -74,6 +74,25 @@ import Testing
         #expect(known.update(addresses: [:], removed: [NodeID(4)]))
         #expect(!known.update(addresses: [NodeID(4): Self.fifth], removed: []))
         #expect(known.addresses.isEmpty && known.refuses(NodeID(4)))
+    }
+
+    @Test func `every flipped bit is detected`() throws {
+        let (disk, known) = (try self.disk(), KnownNodes())
+        known.update(addresses: [NodeID(6): Self.sixth], removed: [NodeID(5)])
+        try known.write(into: "/identity", disk.files)
+        let saved = try disk.files.contents(of: "/identity/nodes")
+        for bit in 0..<saved.count * 8 {
+            var bytes = saved
+            bytes[bit / 8] ^= 1 << (bit % 8)
+            try disk.files.replace("/identity/nodes", with: bytes)
+            #expect(throws: NodeError.self, "bit \(bit)") { try self.read(disk) }
+        }
+    }
+
+    @Test func `a file without a checksum is accepted`() throws {
+        let disk = try self.disk()
+        try disk.files.replace("/identity/nodes", with: Array("5 removed\n".utf8))
+        #expect(try self.read(disk).removed == [NodeID(5)])
     }
 
     @Test(arguments: [
