@@ -137,6 +137,30 @@ struct RecoveryTests {
         }
     }
 
+    /// A failed read hits a record's header in some runs. A misdirected write corrupts the index.
+    @Test(arguments: [(DiskError.failedRead, 0.05), (.misdirectedWrite, 0.5)])
+    func `disk errors during a recovery lose no chunk`(error: DiskError, probability: Double) throws
+    {
+        for seed in 1...60 as ClosedRange<UInt64> {
+            var machine = self.machine(seed: seed)
+            machine.simulator.allowsTermination = true
+            self.work(machine, Notes())
+            try machine.loseIndex()
+            machine.settings.bypassesPageCache = true
+            machine.node.disk.conditions[error] = probability
+            machine.simulator.spawn("recovery", on: machine.node.environment.simulatedLoops[0]) {
+                [machine] in
+                // It may fail, but must leave nothing that misleads the next one.
+                _ = try? await machine.open()
+            }
+            _ = machine.simulator.run(for: .seconds(600))
+            machine.node.disk.conditions[error] = 0
+            if machine.node.isRunning { machine.node.crash() }
+            machine.run { await Self.check($0, Set(Self.chunks.map(\.name)), "seed \(seed)") }
+            machine.simulator.discard()
+        }
+    }
+
     struct Damage: Sendable, CustomTestStringConvertible {
         let testDescription: String
         /// The flipped bit's position in the second chunk's record, if any.

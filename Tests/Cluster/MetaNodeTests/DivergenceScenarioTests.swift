@@ -144,6 +144,26 @@ struct DivergenceScenarioTests {
             }
         }
     }
+
+    /// `MetaWorld.run` requires the node to join, and its rows to match the others'.
+    @Test func `a state whose configuration row is corrupt is rebuilt at startup`() throws {
+        let world = try MetaWorld()
+        try world.run {
+            let machine = world.machines[2]
+            #expect(try await Self.create(1, in: world, through: machine) == .bucketCreated)
+            let store = try #require(world.process(machine)?.meta.states[Self.group]?.store)
+            let row = try await machine.environment.blocking(.metadata) {
+                var batch = WriteBatch()
+                batch.put(CatalogFamilies.rows, [0x09], [0xFF])
+                try store.write(batch, .unlogged)
+                try store.flush()
+                return try CatalogView(store).configuration()
+            }
+            #expect(row == [0xFF])
+            machine.crash()
+            world.restart(machine)
+        }
+    }
 }
 
 extension [UInt8] {

@@ -207,4 +207,19 @@ import Testing
             ] { expectEqual(try await ben.expect(status, "\(method) /ben/empty/").body, []) }
         }
     }
+
+    @Test func `a rename never undoes a concurrent deletion`() throws {
+        try APIClient.run { _, ben in
+            // With some head start, the deletion falls between the rename's lookup and its command.
+            for step in 0..<20 {
+                let file = try await ben.create("ben/a")
+                async let deletion = ben.expect(200, "DELETE files/\(file)")
+                try await ben.wait(.microseconds(100 * step))
+                let rename = try await ben.request("PATCH files/\(file)", ["name": "b\(step)"])
+                _ = try await deletion
+                expectTrue([200, 404].contains(rename.status.rawValue), "for \(rename.text)")
+            }
+            expectEqual(try await ben.names(in: "ben:1"), [])
+        }
+    }
 }

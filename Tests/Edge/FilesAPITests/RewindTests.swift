@@ -76,6 +76,23 @@ extension APIClient {
         }
     }
 
+    @Test func `a rewind in a full history evicts no version that it needs`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.expect(200, "PATCH users/ben", ["quota_bytes": 100])
+            let paths = ["ben/docs/a", "ben/docs/b"]
+            for path in paths { try await ben.create(path, "0123456789") }
+            let (docs, time) = (try await ben.id("ben/docs"), try await ben.moment())
+            // This fills the history. Either revert would now evict both of the oldest versions.
+            for (index, path) in (paths + Array(repeating: "ben/other", count: 5)).enumerated() {
+                _ = try await ben.put(path, String(repeating: "\(index)", count: 20))
+            }
+            try await ben.end(of: try await ben.startRewind(docs, to: time)).has([
+                "status": "finished"
+            ])
+            for path in paths { expectEqual(try await ben.content(path), "0123456789") }
+        }
+    }
+
     @Test func `a rewind that can't restore everything says so`() throws {
         try APIClient.run { _, ben in
             let file = try await ben.create("ben/a")

@@ -53,6 +53,20 @@ import Testing
         }
     }
 
+    @Test func `moves that lose a race for their destination fail with 412`() throws {
+        try DAVClient.run(.plain) { dora, _ in
+            try await dora.create("a", "b", "c", "d")
+            let headers = ["Destination": dora.url("target"), "Overwrite": "F"]
+            let statuses = try await withThrowingTaskGroup(of: Int.self) { group in
+                for name in ["a", "b", "c", "d"] {
+                    group.addTask { try await dora.status("MOVE \(name)", headers: headers) }
+                }
+                return try await group.reduce(into: [Int]()) { $0.append($1) }
+            }
+            expectEqual(statuses.sorted(), [201, 412, 412, 412])
+        }
+    }
+
     @Test func `Finder's chunked PUT must have the length that it announces`() throws {
         try DAVClient.run(.plain) { dora, _ in
             let headers = [

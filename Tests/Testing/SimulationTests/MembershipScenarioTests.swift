@@ -61,9 +61,14 @@ struct MembershipScenarioTests {
             try await testbed.simulator.loop.sleep(for: .seconds(290))
             #expect(cluster.node(on: spare)?.meta?.states.groups == [])
             try await cluster.awaitVotes(of: spare, by: admin)
-            // The returning node becomes the spare.
+            try await testbed.simulator.loop.sleep(for: .seconds(10))
+            // The returning node becomes the spare. Its stale replica gets no heartbeats, and its
+            // edge would answer 503 unless it checked the clock in another way.
             cluster.restart(gone)
-            try await testbed.simulator.loop.sleep(for: .seconds(60))
+            try await testbed.simulator.loop.sleep(for: .seconds(15))
+            #expect(cluster.node(on: gone)?.meta?.hasReplica(of: .system) == true)
+            #expect(cluster.node(on: gone)?.cluster.clock.isSynchronized == true)
+            try await testbed.simulator.loop.sleep(for: .seconds(45))
             try await testbed.wait("its replicas go") { testbed in
                 testbed.cluster.node(on: gone)?.meta?.states.groups == []
             }
