@@ -8,6 +8,7 @@ extension SimulatedGroup {
         case committedDiffers(LogIndex)
         case leaderLacksCommitted(LogIndex, leader: NodeID)
         case committedWithoutMajority(LogIndex)
+        case electableWithoutCommitted(LogIndex, NodeID)
         case termWentBack(NodeID)
         case sentBeforePersisted(NodeID, String)
         case staleRead(LogIndex, after: LogIndex)

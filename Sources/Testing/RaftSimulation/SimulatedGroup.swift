@@ -421,8 +421,8 @@ package struct SimulatedGroup {
         self.wasLeading[at] = isLeading
     }
 
-    /// Checks that a committed entry never changes, and was durable on a majority when it was first
-    /// committed.
+    /// Checks that a committed entry never changes, and that no election could lose it from the
+    /// moment when it was first committed.
     private mutating func checkCommit(_ at: Int) throws(Violation) {
         let commit = self.nodes[at].replica.commit
         guard commit > self.commits[at] else { return }
@@ -442,12 +442,20 @@ package struct SimulatedGroup {
             self.committed.append(anchor.chain)
             self.coverage.commits += 1
         }
-        let holders = Set(
-            self.nodes.filter { $0.disk.held(commit, self.committed.last) }.map(\.id))
-        let members = self.nodes[at].replica.members
-        for voters in [members.voters, members.outgoingVoters] where !voters.isEmpty {
-            if voters.count(where: holders.contains) <= voters.count / 2 {
-                throw .committedWithoutMajority(commit)
+        let (chain, members) = (self.committed.last, self.nodes[at].replica.members)
+        func isQuorum(where includes: (TestDisk) -> Bool) -> Bool {
+            let nodes = self.nodes.filter { includes($0.disk) }.map(\.id)
+            return [members.voters, members.outgoingVoters].allSatisfy { voters in
+                voters.isEmpty || voters.count(where: nodes.contains) > voters.count / 2
+            }
+        }
+        guard isQuorum(where: { $0.held(commit, chain) }) else {
+            throw .committedWithoutMajority(commit)
+        }
+        // A majority of copies is not enough (Raft paper, figure 8).
+        for rival in self.nodes where !rival.disk.held(commit, chain) {
+            if isQuorum(where: { $0.minCandidatePosition <= rival.disk.last.position }) {
+                throw .electableWithoutCommitted(commit, rival.id)
             }
         }
     }

@@ -14,6 +14,11 @@ package struct TestDisk {
 
     package var last: LogAnchor { self.entries.last?.anchor ?? self.truncated }
 
+    /// Where a candidate's log must end to get this replica's vote after a restart.
+    var minCandidatePosition: LogPosition {
+        max(self.hardState.recoveryTarget ?? .zero, self.last.position)
+    }
+
     package func anchor(at index: LogIndex) -> LogAnchor? {
         if index == self.truncated.index { return self.truncated }
         guard index > self.truncated.index, index <= self.last.index else { return nil }
@@ -58,7 +63,7 @@ package struct TestDisk {
     /// prefix and the position where the log ended.
     package mutating func loseEntries(from first: LogIndex, isRemembered: Bool = true) {
         guard first > self.applied, first <= self.last.index else { return }
-        let end = max(self.hardState.recoveryTarget ?? .zero, self.last.position)
+        let end = self.minCandidatePosition
         for entry in self.entries where entry.index >= first {
             self.lost[entry.index] = entry.chain
         }

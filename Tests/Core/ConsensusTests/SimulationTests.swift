@@ -108,7 +108,8 @@ struct SimulationTests {
                 return false
             } catch {
                 switch error {
-                case .leaderLacksCommitted, .committedDiffers: return true
+                case .leaderLacksCommitted, .electableWithoutCommitted, .committedDiffers:
+                    return true
                 case .twoLeaders, .committedWithoutMajority, .termWentBack, .sentBeforePersisted,
                     .staleRead, .appliedOutOfOrder, .error, .limitExceeded, .notConverged:
                     return false
