@@ -1,16 +1,23 @@
 import Catalog
 import Cryptography
+import ObjectAccess
 import Primitives
 import SimulatedRuntime
 import Synchronization
 
 /// Generates object bodies from unique numbers, so that any read identifies the write that it saw.
+///
+/// After its first piece, a body with an even number consists of pieces from a small pool. Such
+/// bodies share chunks if their puts declare the pieces.
 final class ObjectBodies: Sendable {
     private struct State {
         var last: UInt64 = 0
         var sizes: [UInt64: Int] = [:]
         var values: [[UInt8]: UInt64] = [:]
     }
+
+    private static let pieceBytes = 64 << 10
+    private static let poolCount: UInt64 = 16
 
     private let state = Mutex(State())
 
@@ -25,6 +32,17 @@ final class ObjectBodies: Sendable {
             return (value, body)
         }
     }
+
+    /// Returns the chunks that a put declares for deduplication: none, unless the body is pooled.
+    static func declaredChunks(of body: [UInt8], value: UInt64) -> [DeclaredChunk] {
+        guard Self.isPooled(value) else { return [] }
+        return stride(from: 0, to: body.count, by: Self.pieceBytes).compactMap {
+            let piece = Array(body[$0...].prefix(Self.pieceBytes))
+            return DeclaredChunk(sizeBytes: piece.count, sha256: SHA256.hash(piece))
+        }
+    }
+
+    private static func isPooled(_ value: UInt64) -> Bool { value.isMultiple(of: 2) }
 
     /// Returns the ETag that identifies a multipart upload's body, which has no SHA-256.
     static func uploadETag(of value: UInt64) -> ObjectETag {
@@ -70,6 +88,10 @@ final class ObjectBodies: Sendable {
                     for (place, byte) in part.enumerated() { buffer[offset + place] = byte }
                 }
                 offset += 8
+                if offset.isMultiple(of: Self.pieceBytes), Self.isPooled(value) {
+                    let piece = StableHash.mix(value << 32 | UInt64(offset)) % Self.poolCount
+                    generator = SeededGenerator(seed: ~piece)
+                }
                 word = generator.next()
             }
             count = sizeBytes

@@ -128,9 +128,10 @@ package final class ObjectWorkload: SimulatedWorkload {
     ) async {
         guard let precondition = self.precondition(condition) else { return }
         let (value, body) = self.bodies.make(sizeBytes: Self.size(&generator))
+        let chunks = ObjectBodies.declaredChunks(of: body, value: value)
         let action = ObjectOperation.Action.put(value, condition)
         let call = self.history.mark()
-        switch await self.client.put(key, body, precondition, through: machine) {
+        switch await self.client.put(key, body, precondition, declaring: chunks, through: machine) {
         case .success(let stored):
             self.state.withLock { state in
                 state.etags[value] = stored.etag

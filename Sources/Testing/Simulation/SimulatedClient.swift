@@ -57,11 +57,12 @@ package struct SimulatedClient: Sendable {
 
     package func put(
         _ key: ObjectKey, _ body: [UInt8], _ precondition: ObjectPrecondition = .none,
-        through machine: SimulatedNode
+        declaring chunks: [DeclaredChunk] = [], through machine: SimulatedNode
     ) async -> Reply<StoredObject> {
         await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
             var options = PutOptions()
             options.precondition = precondition
+            options.statedChunks = chunks
             options.stated.sizeBytes = UInt64(body.count)
             return try await access.put(
                 key, in: self.bucket, BytesSource(body), options, on: loop, deadline: deadline)

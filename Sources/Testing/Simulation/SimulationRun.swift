@@ -96,7 +96,8 @@ package struct SimulationReport: Sendable {
 ///
 /// 1. Every answer agrees with its workload's model, including final reads through every edge.
 /// 2. The majority serves within `SimulationSettings.livenessBound` (P4).
-/// 3. Replicas that have applied the same entries have the same state.
+/// 3. Replicas that have applied the same entries have the same state, and reference counts
+///    always match the manifests.
 /// 4. Slot moves finish, and voters and replicas match the group table, and the stores
 ///    hold exactly the referenced chunks.
 /// 5. No process exits unexpectedly, no job escapes the simulator, and no loop blocks.
@@ -109,7 +110,7 @@ package final class SimulationRun {
     private var replicas = ReplicaChecker()
     private var violations: [String] = []
 
-    /// The interval at which replicas are compared during the run.
+    /// The interval at which replicas are checked during the run.
     private static let observationPeriod: Duration = .seconds(5)
 
     package init(seed: UInt64, _ settings: SimulationSettings = SimulationSettings()) throws {
@@ -140,6 +141,7 @@ package final class SimulationRun {
         while outcome.ending == .timeLimit, outcome.time < Instant(nanoseconds: 0) + self.timeLimit
         {
             self.violations += try self.replicas.observe(self.cluster)
+            self.violations += try StoreAudit(cluster: self.cluster).miscounts()
             outcome = self.simulator.run(for: Self.observationPeriod)
         }
         if outcome.ending != .finished {

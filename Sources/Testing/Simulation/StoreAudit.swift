@@ -33,6 +33,28 @@ package struct StoreAudit: Sendable {
         /// The number of references from manifests to each chunk.
         var references: [ChunkKey: UInt64] = [:]
         var states: [ChunkKey: ChunkState] = [:]
+
+        /// Describes each referenced chunk that has no row, or another count in it.
+        var miscounts: [String] {
+            self.states.sorted { $0.key < $1.key }.compactMap { key, state in
+                guard let count = self.references[key] else { return nil }
+                if case .present(let row) = state, row.references == count { return nil }
+                return "\(key) has \(count) references: \(state)"
+            }
+        }
+    }
+
+    /// Compares the reference counts with the manifests, in one running replica of each group.
+    ///
+    /// They must agree after every entry. Checking only at the end would miss most wrong counts,
+    /// since their objects are overwritten or the cluster's own audit corrects them. Call it between
+    /// calls of `Simulator.run`.
+    func miscounts() throws -> [String] {
+        try NewCluster.groups().flatMap { group -> [String] in
+            let states = self.cluster.machines.compactMap { self.state(of: group, on: $0) }
+            guard let state = states.first else { return [] }
+            return try Self.read(state.store.snapshot(), about: [])?.miscounts ?? []
+        }
     }
 
     /// Repeats the audit until it is clean or the limit passes, and returns the last findings.
@@ -78,29 +100,28 @@ package struct StoreAudit: Sendable {
                 findings.violations.append("no replica of group \(group) returned its chunk rows")
                 return findings
             }
+            findings.violations += known.miscounts
             for (key, state) in known.states.sorted(by: { $0.key < $1.key }) {
-                self.examine(key, state, known.references[key], held, layout, &findings)
+                let isReferenced = known.references[key] != nil
+                self.examine(key, state, isReferenced: isReferenced, held, layout, &findings)
             }
         }
         return findings
     }
 
     private func examine(
-        _ key: ChunkKey, _ state: ChunkState, _ referenceCount: UInt64?,
+        _ key: ChunkKey, _ state: ChunkState, isReferenced: Bool,
         _ held: [NodeID: Set<ChunkKey>], _ layout: Layout, _ findings: inout Findings
     ) {
         let holders = held.keys.sorted().filter { held[$0]?.contains(key) == true }
-        guard let referenceCount else {
+        guard isReferenced else {
             if !holders.isEmpty {
                 findings.leftover.append(
                     "\(key) is unreferenced but stored on \(holders): \(state)")
             }
             return
         }
-        guard case .present(let row) = state, row.references == referenceCount else {
-            findings.violations.append("\(key) has \(referenceCount) references: \(state)")
-            return
-        }
+        guard case .present(let row) = state else { return }
         let missing = row.holders.filter { held[$0]?.contains(key) == false }
         if !missing.isEmpty {
             findings.violations.append("\(key) is missing on \(missing): \(state)")
