@@ -1,7 +1,7 @@
 import IORuntime
 import Primitives
 
-/// Tests the simulator's checks: plants each bug in turn, and runs seeds until one fails.
+/// Tests the simulator's checks: plants one bug at a time, and runs seeds until one fails.
 struct BugHunt {
     private let bugs: [PlantedBug]
     private let workers: WorkerProcesses
@@ -15,8 +15,10 @@ struct BugHunt {
     /// Returns whether every bug was caught.
     func run() async -> Bool {
         var missedCount = 0
-        for bug in self.bugs {
-            let found = await self.hunt(bug)
+        await self.workers.schedule(self.bugs) {
+            await self.hunt($0)
+        } each: { index, found in
+            let bug = self.bugs[index]
             let result = found ?? "MISSED by \(bug.hunt.maxSeeds) seeds"
             Terminal.write("\(bug): \(result)\n", to: .output)
             if found == nil { missedCount += 1 }
@@ -54,9 +56,10 @@ extension PlantedBug {
         case .voteTwice, .voteForStaleLog: (["--raft"], 10)
         case .readWithoutQuorum, .commitOldTerm: (["--raft"], 200)
         case .skipPermissionCheck, .keepRevokedGrant: (["--workload", "access"], 30)
-        case .ignoreLock, .unsyncedChunk, .deleteReferencedChunk:
+        case .ignoreLock, .unsyncedChunk:
             (["--workload", "files", "--nodes", "1"], 50)
-        case .loseRowsInSlotMove: (["--workload", "objects", "--nodes", "1"], 60)
+        case .loseRowsInSlotMove, .deleteReferencedChunk:
+            (["--workload", "objects", "--nodes", "1"], 60)
         case .acknowledgeOneCopy: (["--workload", "objects", "--nodes", "5"], 60)
         case .unsyncedLog, .commitWithoutQuorum, .applyRetryTwice, .ignoreInvalidation:
             (["--workload", "objects"], 30)

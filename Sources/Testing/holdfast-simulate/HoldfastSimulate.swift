@@ -17,7 +17,7 @@ enum HoldfastSimulate {
                holdfast-simulate --sync [OPTIONS]
                holdfast-simulate --scenario NAME [OPTIONS]
                holdfast-simulate --list FILE [--jobs N]
-               holdfast-simulate --bug NAME|all
+               holdfast-simulate --bug NAME|all [--jobs N]
 
         Runs a cluster of production nodes on one thread in virtual time, with a random workload
         and random faults, and checks the result. A seed reproduces its run exactly.
@@ -87,13 +87,14 @@ enum HoldfastSimulate {
         do throws(UsageError) {
             let jobs = try Self.number(options, "jobs", in: 1...1024)
             let workers = try WorkerProcesses(environment, width: jobs.map(Int.init))
+            let isAlone = words.count { $0.hasPrefix("--") } == (jobs == nil ? 1 : 2)
             if let path = options.value("list") {
-                guard words.count(where: { $0.hasPrefix("--") }) == (jobs == nil ? 1 : 2) else {
+                guard isAlone else {
                     throw UsageError(reason: "only --jobs can be used with --list")
                 }
                 passed = try await SeedList(path, workers, in: environment).run()
             } else if let name = options.value("bug"), !options.isGiven("seed") {
-                guard words.count(where: { $0.hasPrefix("--") }) == 1 else {
+                guard isAlone else {
                     throw UsageError(reason: "--bug needs --seed to be used with other options")
                 }
                 passed = try await BugHunt(name, workers).run()

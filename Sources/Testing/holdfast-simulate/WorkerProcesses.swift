@@ -57,16 +57,24 @@ struct WorkerProcesses: Sendable {
     func run(
         _ jobs: [[String]], within timeLimit: Duration? = nil, each: (Int, WorkerResult) -> Void
     ) async {
+        await self.schedule(jobs, within: timeLimit, work: { await self.run($0) }, each: each)
+    }
+
+    /// Like `run`, for jobs whose `work` runs one worker after another.
+    func schedule<Job: Sendable, Outcome: Sendable>(
+        _ jobs: [Job], within timeLimit: Duration? = nil,
+        work: @escaping @Sendable (Job) async -> Outcome, each: (Int, Outcome) -> Void
+    ) async {
         let end = timeLimit.map { self.environment.now + $0 }
-        var waiting: [Int: WorkerResult] = [:]
+        var waiting: [Int: Outcome] = [:]
         var delivered = 0
-        await withTaskGroup(of: (Int, WorkerResult).self) { group in
+        await withTaskGroup(of: (Int, Outcome).self) { group in
             var next = 0
             while delivered < jobs.count {
                 while next < jobs.count, next - delivered - waiting.count < self.width {
                     if let end, self.environment.now >= end { break }
                     let index = next
-                    group.addTask { (index, await self.run(jobs[index])) }
+                    group.addTask { (index, await work(jobs[index])) }
                     next += 1
                 }
                 guard let (index, result) = await group.next() else { return }
