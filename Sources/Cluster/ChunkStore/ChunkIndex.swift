@@ -16,8 +16,8 @@ import Primitives
 ///
 /// Rows and watermark change in one batch. A crash leaves a prefix of the batches, so the watermark
 /// is never ahead of the rows.
-struct ChunkIndex: Sendable {
-    struct Location: Equatable, Sendable {
+package struct ChunkIndex: Sendable {
+    package struct Location: Equatable, Sendable {
         var segment: UInt64
         /// The offset of the record's header.
         var offset: UInt64
@@ -55,28 +55,28 @@ struct ChunkIndex: Sendable {
     }
 
     /// A position in the segments, ordered as the records were written.
-    struct Position: Equatable, Comparable, Sendable {
+    package struct Position: Equatable, Comparable, Sendable {
         var segment: UInt64
         var offset: UInt64
         static let start = Position(segment: 0, offset: 0)
-        static func < (a: Self, b: Self) -> Bool {
+        package static func < (a: Self, b: Self) -> Bool {
             (a.segment, a.offset) < (b.segment, b.offset)
         }
     }
 
     /// A record that is still on disk although its chunk was deleted or has a newer record.
-    struct DeadRecord: Equatable, Sendable {
+    package struct DeadRecord: Equatable, Sendable {
         var name: ChunkName
         var position: Position
         var recordBytes: UInt32
 
         /// The record's byte range in its segment.
-        var range: Range<UInt64> {
+        package var range: Range<UInt64> {
             self.position.offset..<self.position.offset + UInt64(self.recordBytes)
         }
     }
 
-    struct Totals: Equatable, Sendable {
+    package struct Totals: Equatable, Sendable {
         var chunks: UInt64 = 0
         var sealedBytes: UInt64 = 0
     }
@@ -85,12 +85,14 @@ struct ChunkIndex: Sendable {
     static let metadata = Family(index: 1, name: "facts")  // A legacy name on disk.
     static let segments = Family(index: 2, name: "segments")
     static let dead = Family(index: 3, name: "remains")  // A legacy name on disk.
-    static let options = StoreOptions(
+    package static let options = StoreOptions(
         families: [chunks, metadata, segments, dead], isLogged: false, cacheBytes: 8 << 20)
     private static let watermarkKey = Array("watermark".utf8)
     private static let totalsKey = Array("totals".utf8)
 
     let store: any OrderedStore
+
+    package init(store: any OrderedStore) { self.store = store }
 
     func location(of name: ChunkName) throws(StoreError) -> Location? {
         try self.store.get(Self.chunks, Self.key(name)).map(Self.location(from:))
@@ -105,16 +107,16 @@ struct ChunkIndex: Sendable {
     }
 
     /// Returns the position before which every record is indexed.
-    func watermark() throws(StoreError) -> Position {
+    package func watermark() throws(StoreError) -> Position {
         guard let value = try self.store.get(Self.metadata, Self.watermarkKey) else {
             return .start
         }
         return try Self.reading("watermark", value) { reader throws(FormatError) in
-            Position(segment: try reader.read(), offset: try reader.read())
+            Position(segment: try reader.read(), offset: try reader.readCounter(field: "offset"))
         }
     }
 
-    func totals() throws(StoreError) -> Totals {
+    package func totals() throws(StoreError) -> Totals {
         guard let value = try self.store.get(Self.metadata, Self.totalsKey) else { return Totals() }
         return try Self.reading("totals", value) { reader throws(FormatError) in
             Totals(chunks: try reader.read(), sealedBytes: try reader.read())
@@ -129,7 +131,7 @@ struct ChunkIndex: Sendable {
     }
 
     /// Returns the usage of every segment that has records, in segment order.
-    func usages() throws(StoreError) -> [SegmentUsage] {
+    package func usages() throws(StoreError) -> [SegmentUsage] {
         var usages: [SegmentUsage] = []
         let cursor = self.store.scan(Self.segments, .all)
         while let row = try cursor.next() { usages.append(try Self.usage(row.key, row.value)) }
@@ -137,7 +139,7 @@ struct ChunkIndex: Sendable {
     }
 
     /// Returns up to `limit` chunks after `name`, in name order.
-    func locations(
+    package func locations(
         after name: ChunkName?, limit: Int
     ) throws(StoreError) -> [(name: ChunkName, location: Location)] {
         let start = name.map { Self.key($0) + [0] } ?? []
@@ -150,7 +152,7 @@ struct ChunkIndex: Sendable {
     }
 
     /// Returns up to `limit` dead records, starting at `name`.
-    func dead(from name: ChunkName? = nil, limit: Int) throws(StoreError) -> [DeadRecord] {
+    package func dead(from name: ChunkName? = nil, limit: Int) throws(StoreError) -> [DeadRecord] {
         let start = name.map(Self.key) ?? []
         let cursor = self.store.scan(Self.dead, KeyRange(start: start, end: nil))
         var dead: [DeadRecord] = []
@@ -282,7 +284,7 @@ extension ChunkIndex {
     private static func location(from value: [UInt8]) throws(StoreError) -> Location {
         try Self.reading("place", value) { reader throws(FormatError) in
             Location(
-                segment: try reader.read(), offset: try reader.read(),
+                segment: try reader.read(), offset: try reader.readCounter(field: "offset"),
                 sealedBytes: try reader.read(), frameCount: try reader.read(),
                 slot: Slot(rawValue: try reader.read()),
                 storedAt: Timestamp(milliseconds: try reader.read()))
@@ -306,12 +308,14 @@ extension ChunkIndex {
             reader throws(FormatError) -> UInt32 in try reader.read()
         }
         return try Self.reading("remains", key, version: nil) { reader throws(FormatError) in
-            DeadRecord(
-                name: ChunkName(
-                    incarnation: try reader.readBigEndian(), counter: try reader.readBigEndian()),
-                position: Position(
-                    segment: try reader.readBigEndian(), offset: try reader.readBigEndian()),
-                recordBytes: recordBytes)
+            let name = ChunkName(
+                incarnation: try reader.readBigEndian(), counter: try reader.readBigEndian())
+            let position = Position(
+                segment: try reader.readBigEndian(), offset: try reader.readBigEndian())
+            guard position.offset < ByteReader.counterLimit else {
+                throw .invalid(field: "offset", offset: reader.offset - 8)
+            }
+            return DeadRecord(name: name, position: position, recordBytes: recordBytes)
         }
     }
 

@@ -22,7 +22,7 @@ package struct FollowRequest: WireMessage, Equatable {
     package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(1)
         self.group = GroupID(try reader.read())
-        self.after = LogIndex(try reader.read())
+        self.after = try reader.readIndex()
     }
 }
 
@@ -90,7 +90,7 @@ package enum ReadIndexResponse: WireMessage, Equatable {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
-        case 1: self = .index(LogIndex(try reader.read()))
+        case 1: self = .index(try reader.readIndex())
         case 2: self = .refused(try GroupRefusal(from: &reader))
         default: throw .invalid(field: "answer", offset: reader.offset - 1)
         }

@@ -163,7 +163,7 @@ package enum ProposeResponse: WireMessage, Equatable {
     package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1:
-            let index = LogIndex(try reader.read())
+            let index = try reader.readIndex()
             self = .applied(
                 at: index,
                 results: try CommandResult.readAll(
@@ -268,7 +268,7 @@ package enum QueryResponse: WireMessage, Equatable {
     package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1:
-            let applied = LogIndex(try reader.read())
+            let applied = try reader.readIndex()
             self = .answer(try CatalogAnswer(from: &reader), applied: applied)
         case 2: self = .refused(try GroupRefusal(from: &reader))
         default: throw .invalid(field: "answer", offset: reader.offset - 1)

@@ -30,28 +30,9 @@ extension Entry {
     }
 }
 
-/// The bound on decoded terms and indexes. They count up from zero, so no replica ever wrote a
-/// value that is close to overflowing.
-private let counterLimit: UInt64 = 1 << 62
-
 extension ByteReader {
-    mutating func readTerm() throws(FormatError) -> Term {
-        Term(try self.readCounter(field: "term"))
-    }
-
-    mutating func readIndex() throws(FormatError) -> LogIndex {
-        LogIndex(try self.readCounter(field: "index"))
-    }
-
-    mutating func readPosition() throws(FormatError) -> LogPosition {
+    package mutating func readPosition() throws(FormatError) -> LogPosition {
         LogPosition(term: try self.readTerm(), index: try self.readIndex())
-    }
-
-    private mutating func readCounter(field: String) throws(FormatError) -> UInt64 {
-        let at = self.offset
-        let value = try self.read(UInt64.self)
-        guard value < counterLimit else { throw .invalid(field: field, offset: at) }
-        return value
     }
 }
 

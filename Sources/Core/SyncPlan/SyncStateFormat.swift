@@ -151,7 +151,7 @@ enum SyncStateFormat {
         header.totals.files = try reader.read()
         header.totals.folders = try reader.read()
         header.totals.bytes = try reader.read()
-        header.nextID = try reader.read()
+        header.nextID = try reader.readCounter(field: "next ID")
         header.rules = SyncRules(
             patterns: Array(try reader.readBytes()),
             excludedPaths: try reader.readArray(field: "paths", limit: bytes.count) {
@@ -229,6 +229,9 @@ enum SyncStateFormat {
                 baseVersion: reader.readOptional { (reader) throws(FormatError) in
                     try reader.readString()
                 })
+        }
+        guard !entry.isSettled || entry.remoteStamp != nil else {
+            throw .invalid(field: "remote stamp", offset: reader.offset)
         }
         return entry
     }

@@ -76,7 +76,7 @@ package struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, Custo
 /// The URI that identifies a node in its certificate's subject alternative names (RFC 5280
 /// §4.2.1.6): `holdfast://CLUSTER/node/7/store+edge`. The last segment lists the node's roles, and
 /// is absent if the certificate states none.
-enum NodeURI {
+package enum NodeURI {
     static let lengthLimit = 128
     /// The node ID in an operator's certificate.
     static let operatorNode = NodeID(.max)
@@ -89,7 +89,9 @@ enum NodeURI {
     static func authority(of cluster: ClusterID) -> String { "holdfast://\(cluster)/authority" }
 
     /// Parses a node URI. Returns `nil` unless it is in canonical form.
-    static func parse(_ text: String) -> (node: NodeID, cluster: ClusterID, roles: NodeRoles)? {
+    package static func parse(_ text: String) -> (
+        node: NodeID, cluster: ClusterID, roles: NodeRoles
+    )? {
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count >= 5, let cluster = ClusterID(parts[2]), let number = UInt32(parts[4]),
             let roles = parts.count == 5
@@ -99,7 +101,7 @@ enum NodeURI {
         return (NodeID(number), cluster, roles)
     }
 
-    static func parseAuthority(_ text: String) -> ClusterID? {
+    package static func parseAuthority(_ text: String) -> ClusterID? {
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 4, let cluster = ClusterID(parts[2]),
             Self.authority(of: cluster) == text

@@ -96,16 +96,18 @@ struct SealedRecordTags: Sendable {
 }
 
 /// Follows the framing of incoming TLS records to find where a sealed record starts.
-struct RecordScanner {
+package struct RecordScanner {
     /// The remaining bytes of the current TLS record.
     private var missingBytes = 0
     /// The bytes seen of the current TLS header: type, version and length (RFC 8446 §5.1).
     private var headBytes = 0
 
+    package init() {}
+
     /// Returns how many leading bytes belong to TLS. Any others start a sealed record.
     ///
     /// - Parameter maySeal: False during the handshake, when all bytes belong to TLS.
-    mutating func pass(_ bytes: UnsafeRawBufferPointer, maySeal: Bool) -> Int {
+    package mutating func pass(_ bytes: UnsafeRawBufferPointer, maySeal: Bool) -> Int {
         var position = 0
         while position < bytes.count {
             if self.headBytes == 5 {

@@ -29,7 +29,8 @@ package enum IsolatedResult: Equatable, Sendable {
 extension IsolatedResult {
     private static let maxRecords = 16
 
-    fileprivate init(output: [UInt8]) {
+    /// Parses the length-prefixed records that a child process has written.
+    package init(output: [UInt8]) {
         var (rest, records) = (output[...], [[UInt8]]())
         while rest.count >= 4, records.count < Self.maxRecords {
             let count = rest.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) }

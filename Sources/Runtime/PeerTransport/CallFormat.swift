@@ -74,7 +74,7 @@ struct BodyAnnouncement: Equatable {
 
 /// The payload of a request head: remaining microseconds UInt64 · body bytes UInt32 · waits for
 /// credit UInt8 · head. It carries a timeout rather than a deadline, because clocks differ.
-struct CallRequestHead: Equatable {
+package struct CallRequestHead: Equatable {
     var timeLeft: Duration
     var body: BodyAnnouncement
     var head: ArraySlice<UInt8>
@@ -87,7 +87,7 @@ struct CallRequestHead: Equatable {
         CallResponseHead.append(body: body, head: head, to: &bytes)
     }
 
-    init(reading payload: [UInt8]) throws(FormatError) {
+    package init(reading payload: [UInt8]) throws(FormatError) {
         var reader = ByteReader(payload)
         let microseconds = try reader.read(UInt64.self)
         // Timeouts are capped at an hour.
@@ -98,7 +98,7 @@ struct CallRequestHead: Equatable {
 }
 
 /// The payload of a response head: body bytes UInt32 · waits for credit UInt8 · head.
-struct CallResponseHead: Equatable {
+package struct CallResponseHead: Equatable {
     var body: BodyAnnouncement
     var head: ArraySlice<UInt8>
 
@@ -108,7 +108,7 @@ struct CallResponseHead: Equatable {
         bytes.append(contentsOf: head)
     }
 
-    init(reading payload: [UInt8]) throws(FormatError) {
+    package init(reading payload: [UInt8]) throws(FormatError) {
         var reader = ByteReader(payload)
         self.body = try BodyAnnouncement(from: &reader)
         self.head = reader.readRest()
@@ -130,7 +130,7 @@ extension BodyAnnouncement {
 }
 
 /// The payload of a refusal: cause UInt8 · UTF-8 message. The code is the frame's tag.
-enum RefusalCause: UInt8 {
+package enum RefusalCause: UInt8 {
     /// The responder refused the call.
     case application = 0
     /// The server has too many calls in flight on this connection.
@@ -141,7 +141,7 @@ enum RefusalCause: UInt8 {
     /// Longer messages are truncated to this size.
     static let messageLimitBytes = 4_096
 
-    static func error(code: UInt16, payload: [UInt8]) throws(FormatError) -> CallError {
+    package static func error(code: UInt16, payload: [UInt8]) throws(FormatError) -> CallError {
         var reader = ByteReader(payload)
         guard let cause = RefusalCause(rawValue: try reader.read()) else {
             throw .invalid(field: "cause", offset: 0)

@@ -8,7 +8,7 @@ import Wire
 ///
 /// There are no index files that could disagree with the packs: once a damaged pack is deleted, its
 /// blobs are absent, and the next backup stores them again.
-struct BlobIndex: Sendable {
+package struct BlobIndex: Sendable {
     struct Location: Equatable, Sendable {
         /// The position in `packs`.
         let pack: UInt32
@@ -47,7 +47,7 @@ struct BlobIndex: Sendable {
     }
 
     /// Returns the size of a pack's header, or `nil` if the file is not a pack.
-    static func headerBytes(of path: String) -> Int? {
+    package static func headerBytes(of path: String) -> Int? {
         guard let dash = path.lastByteIndex(of: "-"),
             let size = Int(path[dash...].dropFirst()),
             (1...RepositoryFormat.maxBlobBytes).contains(size)
@@ -58,9 +58,9 @@ struct BlobIndex: Sendable {
     static func header(
         of path: String, in repository: Repository
     ) async throws(BackupError) -> [PackEntry] {
-        let header: Listed<PackEntry> = try await repository.readSealed(
+        let header: PackHeader = try await repository.readSealed(
             path, sizeBytes: Self.headerBytes(of: path) ?? 0)
-        return header.elements
+        return header.entries
     }
 
     private mutating func add(_ entries: [PackEntry], in path: String) async throws(BackupError) {
@@ -134,20 +134,22 @@ struct BlobIndex: Sendable {
     }
 
     /// Returns metadata as it is stored: its size, then a zstd frame.
-    static func compress(_ content: [UInt8]) -> [UInt8] {
+    package static func compress(_ content: [UInt8]) -> [UInt8] {
         var writer = ByteWriter()
         writer.write(UInt32(content.count))
         writer.writeRaw(Zstd.compress(content[...], level: 3))
         return writer.bytes
     }
 
-    private static func decompress(_ stored: [UInt8]) -> [UInt8]? {
+    package static func decompress(_ stored: [UInt8]) -> [UInt8]? {
         var reader = ByteReader(stored)
         guard let size = try? reader.read(UInt32.self), size <= RepositoryFormat.maxBlobBytes
         else { return nil }
-        var content = [UInt8](repeating: 0, count: Int(size))
-        let isWhole = reader.readRest().withUnsafeBytes { frame in
-            content.withUnsafeMutableBytes { Zstd.decompress(frame, into: $0) }
+        var isWhole = false
+        let content = [UInt8](unsafeUninitializedCapacity: Int(size)) { buffer, count in
+            let output = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: Int(size))
+            isWhole = reader.readRest().withUnsafeBytes { Zstd.decompress($0, into: output) }
+            count = isWhole ? Int(size) : 0
         }
         return isWhole ? content : nil
     }

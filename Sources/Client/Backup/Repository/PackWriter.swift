@@ -44,7 +44,7 @@ struct PackWriter {
 
     mutating func flush() async throws(BackupError) {
         guard !self.blobs.isEmpty else { return }
-        let header = Listed(
+        let header = PackHeader(
             self.blobs.map { PackEntry(id: $0.id, sealedBytes: UInt32($0.sealed.count)) })
         let headerBytes = header.encoded.count + RepositoryFormat.overheadBytes
         let name = Hex.encode(self.repository.environment.randomBytes(16))

@@ -11,7 +11,7 @@ import Wire
 /// *Sealed* bytes are the version (1), a random nonce, the ciphertext and the tag of AES-256-GCM.
 /// Their key is derived from the repository's key and their path or `BlobID`, so they don't open
 /// under another name.
-enum RepositoryFormat {
+package enum RepositoryFormat {
     static let keys = "keys"
     static let packs = "packs"
     static let backups = "backups"
@@ -23,14 +23,14 @@ enum RepositoryFormat {
     private static let headBytes = 1 + AES256GCM.nonceSizeBytes
     static let overheadBytes = Self.headBytes + AES256GCM.tagSizeBytes
 
-    static func seal(_ plain: [UInt8], as name: [UInt8], key: SymmetricKey, nonce: [UInt8])
+    package static func seal(_ plain: [UInt8], as name: [UInt8], key: SymmetricKey, nonce: [UInt8])
         -> [UInt8]
     {
         [Self.version] + nonce + AES256GCM.seal(plain, key: key.derived(for: name), nonce: nonce)
     }
 
     /// Returns `nil` unless the bytes were sealed under this name and key.
-    static func open(_ sealed: [UInt8], as name: [UInt8], key: SymmetricKey) -> [UInt8]? {
+    package static func open(_ sealed: [UInt8], as name: [UInt8], key: SymmetricKey) -> [UInt8]? {
         guard sealed.count >= Self.overheadBytes, sealed[0] == Self.version else { return nil }
         return AES256GCM.open(
             sealed[Self.headBytes...], key: key.derived(for: name),
@@ -90,6 +90,22 @@ extension PackEntry: WireMessage {
     init(from reader: inout ByteReader) throws(FormatError) {
         self.id = try BlobID(from: &reader)
         self.sealedBytes = try reader.read()
+    }
+}
+
+/// The blobs of a pack, in order. Their offsets, which follow the header, fit in 32 bits.
+struct PackHeader: WireMessage {
+    let entries: [PackEntry]
+
+    init(_ entries: [PackEntry]) { self.entries = entries }
+
+    func encode(into writer: inout ByteWriter) { Listed(self.entries).encode(into: &writer) }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        self.entries = try reader.readAll("entries")
+        let size = self.entries.reduce(0) { $0 + Int($1.sealedBytes) }
+        let limit = Int(UInt32.max) - RepositoryFormat.maxBlobBytes
+        guard size <= limit else { throw .tooLarge(field: "pack", size: size, limit: limit) }
     }
 }
 

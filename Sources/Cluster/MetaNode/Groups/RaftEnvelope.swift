@@ -75,7 +75,7 @@ package struct RaftEnvelope: WireMessage {
             field: "messages", limit: Self.maxMessages
         ) { reader throws(FormatError) in
             let group = GroupID(try reader.read())
-            let heldByAll = LogIndex(try reader.read())
+            let heldByAll = try reader.readIndex()
             return Item(
                 group: group, message: try RaftMessage(from: &reader), heldByAll: heldByAll)
         }

@@ -37,7 +37,7 @@ package struct StateClaim: WireMessage, Equatable {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.group = GroupID(try reader.read())
-        self.applied = LogIndex(try reader.read())
+        self.applied = try reader.readIndex()
         self.digest = ReplicaDigest(state: try reader.read(), log: try reader.read())
     }
 }

@@ -91,7 +91,7 @@ package struct RaftLogTables: Sendable {
         Self.put(metadata, of: group, to: &batch)
     }
 
-    static func put(_ entry: Entry, of group: GroupID, to batch: inout WriteBatch) {
+    package static func put(_ entry: Entry, of group: GroupID, to batch: inout WriteBatch) {
         var writer = ByteWriter(capacity: entry.payload.count + 32)
         writer.write(UInt8(1))
         entry.encode(into: &writer)
@@ -221,17 +221,17 @@ package struct RaftLogTables: Sendable {
     static func metadata(from value: [UInt8]) throws(FormatError) -> Metadata {
         var reader = ByteReader(value)
         try reader.readVersion(1)
-        let term = Term(try reader.read())
+        let term = try reader.readTerm()
         let vote = try reader.readOptional { reader throws(FormatError) in
             NodeID(try reader.read())
         }
-        let commit = LogIndex(try reader.read())
+        let commit = try reader.readIndex()
         let recoveryTarget = try reader.readOptional { reader throws(FormatError) in
-            try reader.readLogPosition()
+            try reader.readPosition()
         }
         let truncated = try reader.readLogAnchor()
         let last = try reader.readLogAnchor()
-        let generation: UInt64 = try reader.read()
+        let generation = try reader.readCounter(field: "generation")
         let isRemoved = try reader.readBool(field: "removed")
         let isStateRejected = try reader.readBool(field: "state refused")
         let computed = CRC32C.of(value[..<reader.offset])
@@ -283,11 +283,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    fileprivate mutating func readLogPosition() throws(FormatError) -> LogPosition {
-        LogPosition(term: Term(try self.read()), index: LogIndex(try self.read()))
-    }
-
     fileprivate mutating func readLogAnchor() throws(FormatError) -> LogAnchor {
-        LogAnchor(position: try self.readLogPosition(), chain: try self.read())
+        LogAnchor(position: try self.readPosition(), chain: try self.read())
     }
 }

@@ -63,7 +63,7 @@ package struct SnapshotWantedRequest: WireMessage, Equatable {
     package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(1)
         self.group = GroupID(try reader.read())
-        self.notBefore = LogIndex(try reader.read())
+        self.notBefore = try reader.readIndex()
     }
 }
 
@@ -90,8 +90,7 @@ package struct SnapshotWantedResponse: WireMessage, Equatable {
             SnapshotOffer(
                 snapshot: SnapshotID(try reader.read()),
                 anchor: LogAnchor(
-                    position: LogPosition(
-                        term: Term(try reader.read()), index: LogIndex(try reader.read())),
+                    position: try reader.readPosition(),
                     chain: try reader.read()))
         }
     }
@@ -140,8 +139,7 @@ package struct SnapshotManifest: WireMessage, Equatable {
     package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(1)
         self.anchor = LogAnchor(
-            position: LogPosition(
-                term: Term(try reader.read()), index: LogIndex(try reader.read())),
+            position: try reader.readPosition(),
             chain: try reader.read())
         var last = ""
         self.files = try reader.readArray(field: "files", limit: SnapshotFormat.maxFiles) {

@@ -1,5 +1,5 @@
 internal import OrderedStorage
-internal import Primitives
+package import Primitives
 
 /// The keys of chunk rows and their index entries: queues, deletions and pending copies.
 extension CatalogKeys {
@@ -7,7 +7,7 @@ extension CatalogKeys {
     static let chunks = KeyRange(prefix: [Kind.chunk.rawValue])
 
     /// Parses a `chunk` key.
-    static func chunk(ofKey key: [UInt8]) throws(FormatError) -> ChunkKey {
+    package static func chunk(ofKey key: [UInt8]) throws(FormatError) -> ChunkKey {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let slot = Slot(rawValue: try reader.read())
@@ -32,7 +32,7 @@ extension CatalogKeys {
     }
 
     /// Parses the chunk and time from a `queued` key.
-    static func queued(ofKey key: [UInt8]) throws(FormatError) -> (ChunkKey, Timestamp) {
+    package static func queued(ofKey key: [UInt8]) throws(FormatError) -> (ChunkKey, Timestamp) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt16.self)
         let time = Timestamp(milliseconds: try reader.read())
@@ -72,7 +72,9 @@ extension CatalogKeys {
     }
 
     /// Parses a `pendingCopy` key.
-    static func pendingCopyCursor(ofKey key: [UInt8]) throws(FormatError) -> PendingCopyCursor {
+    package static func pendingCopyCursor(ofKey key: [UInt8]) throws(FormatError)
+        -> PendingCopyCursor
+    {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.read(UInt32.self)
@@ -90,7 +92,7 @@ extension CatalogKeys {
     }
 
     /// Parses the chunk from a `deletion` key.
-    static func chunk(ofDeletion key: [UInt8]) throws(FormatError) -> ChunkKey {
+    package static func chunk(ofDeletion key: [UInt8]) throws(FormatError) -> ChunkKey {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.read(UInt32.self)

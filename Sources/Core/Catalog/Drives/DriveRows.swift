@@ -151,7 +151,7 @@ extension CatalogKeys {
     }
 
     /// Decodes the drive's name from the key of any of its rows.
-    static func drive(ofRow key: [UInt8]) throws(FormatError) -> BucketName {
+    package static func drive(ofRow key: [UInt8]) throws(FormatError) -> BucketName {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         return try reader.readBucketPrefix()
@@ -274,7 +274,9 @@ extension CatalogKeys {
     }
 
     /// Decodes the row name and the time from a key in the history index.
-    static func history(ofKey key: [UInt8]) throws(FormatError) -> (SlotRowName, since: Timestamp) {
+    package static func history(ofKey key: [UInt8]) throws(FormatError) -> (
+        SlotRowName, since: Timestamp
+    ) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.readBucketPrefix()

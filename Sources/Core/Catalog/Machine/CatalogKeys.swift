@@ -1,5 +1,5 @@
 internal import OrderedStorage
-internal import Primitives
+package import Primitives
 
 /// Builds and parses the keys of a group's rows. In the `rows` family, a key's first byte is its
 /// `Kind`.
@@ -136,7 +136,7 @@ package enum CatalogKeys {
     }
 
     /// Parses a `sessionAge` key into the session and its last use.
-    static func session(ofAge key: [UInt8]) throws(FormatError) -> (SessionID, Timestamp) {
+    package static func session(ofAge key: [UInt8]) throws(FormatError) -> (SessionID, Timestamp) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let lastUsed = Timestamp(milliseconds: try reader.read())
@@ -172,7 +172,7 @@ package enum CatalogKeys {
 
     static func slot(_ slot: Slot) -> [UInt8] { Self.key(.slot) { $0.write(slot.rawValue) } }
 
-    static func slot(ofKey key: [UInt8]) throws(FormatError) -> Slot {
+    package static func slot(ofKey key: [UInt8]) throws(FormatError) -> Slot {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let slot = Slot(rawValue: try reader.read())
@@ -260,7 +260,7 @@ package enum CatalogKeys {
     }
 
     /// Parses the object key from a `version` key.
-    static func object(ofVersion key: [UInt8]) throws(FormatError) -> [UInt8] {
+    package static func object(ofVersion key: [UInt8]) throws(FormatError) -> [UInt8] {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.readBucketPrefix()
@@ -294,7 +294,7 @@ package enum CatalogKeys {
         }
     }
 
-    static func revokedLink(ofKey key: [UInt8]) throws(FormatError) -> RevokedLink {
+    package static func revokedLink(ofKey key: [UInt8]) throws(FormatError) -> RevokedLink {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.readBucketPrefix()
@@ -368,7 +368,8 @@ package enum CatalogKeys {
     }
 
     /// Parses an `unreferencedManifest` key.
-    static func unreferencedManifest(ofKey key: [UInt8]) throws(FormatError) -> UnreferencedManifest
+    package static func unreferencedManifest(ofKey key: [UInt8]) throws(FormatError)
+        -> UnreferencedManifest
     {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
@@ -385,7 +386,9 @@ package enum CatalogKeys {
     }
 
     /// Parses the bucket and upload number from the key of an upload or one of its related rows.
-    static func bucketAndNumber(ofKey key: [UInt8]) throws(FormatError) -> (BucketName, UInt64) {
+    package static func bucketAndNumber(ofKey key: [UInt8]) throws(FormatError) -> (
+        BucketName, UInt64
+    ) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let bucket = try reader.readBucketPrefix()
@@ -395,7 +398,9 @@ package enum CatalogKeys {
     }
 
     /// Parses the time, bucket and number from the key of a time-ordered queue entry.
-    static func queued(_ key: [UInt8]) throws(FormatError) -> (Timestamp, BucketName, UInt64) {
+    package static func queued(_ key: [UInt8]) throws(FormatError) -> (
+        Timestamp, BucketName, UInt64
+    ) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let time = Timestamp(milliseconds: try reader.read())

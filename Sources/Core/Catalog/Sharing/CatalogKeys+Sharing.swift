@@ -1,4 +1,4 @@
-internal import OrderedStorage
+package import OrderedStorage
 internal import Primitives
 
 extension CatalogKeys {
@@ -26,7 +26,7 @@ extension CatalogKeys {
     }
 
     /// Decodes the item and the recipient from a grant's key.
-    static func grant(ofKey key: [UInt8]) throws(StoreError) -> (ItemNumber, UserName) {
+    package static func grant(ofKey key: [UInt8]) throws(StoreError) -> (ItemNumber, UserName) {
         do throws(FormatError) {
             var reader = KeyReader(key)
             _ = try reader.read(UInt8.self)

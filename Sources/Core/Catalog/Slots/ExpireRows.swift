@@ -93,7 +93,7 @@ extension CatalogKeys {
             start: Self.expiryPrefix, end: Self.key(.expiry) { $0.write(time.milliseconds + 1) })
     }
 
-    static func row(ofExpiry key: [UInt8]) throws(FormatError) -> SlotRowName {
+    package static func row(ofExpiry key: [UInt8]) throws(FormatError) -> SlotRowName {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.read(Int64.self)

@@ -1,5 +1,5 @@
 internal import OrderedStorage
-internal import Primitives
+package import Primitives
 internal import Wire
 
 enum UserRows: SlotRowKind {
@@ -61,7 +61,7 @@ extension CatalogKeys {
     }
 
     /// Decodes the user from the key of a two-factor row.
-    static func user(ofTwoFactor key: [UInt8]) throws(FormatError) -> UserName {
+    package static func user(ofTwoFactor key: [UInt8]) throws(FormatError) -> UserName {
         guard let user = UserName(String(decoding: key.dropFirst(3), as: UTF8.self)) else {
             throw .invalid(field: "user", offset: 3)
         }

@@ -8,7 +8,7 @@ import Primitives
 /// index. It contains the format version (1), the number of frames and the size of each (4 bytes
 /// each, little-endian), and the encrypted frames. Nothing is synced and there is no checksum: a
 /// file that is torn, stale or misplaced fails authentication when it is read.
-struct BlockFiles: Sendable {
+package struct BlockFiles: Sendable {
     private static let formatVersion: UInt8 = 1
     private static let maxHeaderBytes = 5 + 4 * BlockCache.framesPerBlock
     /// The free space that the cache leaves to others, unless that exceeds 5 % of the file system.
@@ -18,7 +18,7 @@ struct BlockFiles: Sendable {
     /// A subdirectory of the configured one, which may contain other things.
     private let root: String
 
-    init(in directory: String, _ files: any FileSystem) {
+    package init(in directory: String, _ files: any FileSystem) {
         self.files = files
         self.root = directory + "/holdfast-blocks"
     }
@@ -26,7 +26,7 @@ struct BlockFiles: Sendable {
     // MARK: Blocks
 
     /// Returns the requested frames of a block, or `nil` if its file is missing or damaged.
-    func read(
+    package func read(
         _ request: FrameRequest, from entry: DiskIndex.Entry
     ) throws(FileError) -> VerifiedFrames? {
         let file: any File
@@ -117,7 +117,7 @@ struct BlockFiles: Sendable {
 
     // MARK: Names
 
-    private func path(of entry: DiskIndex.Entry) -> String {
+    package func path(of entry: DiskIndex.Entry) -> String {
         "\(self.root)/\(Self.shard(of: entry))/\(Self.name(of: entry))"
     }
 
@@ -130,7 +130,7 @@ struct BlockFiles: Sendable {
         return "\(entry.key.chunk).\(entry.key.block).\(entry.sizeBytes)\(label)"
     }
 
-    private static func entry(named name: String) -> DiskIndex.Entry? {
+    package static func entry(named name: String) -> DiskIndex.Entry? {
         let fields = name.splitBytes(separator: ".")
         let chunk = fields.first?.splitBytes(separator: "-").compactMap { UInt64($0, radix: 16) }
         guard fields.count >= 3, let chunk, chunk.count == 2, let block = UInt8(fields[1]),
