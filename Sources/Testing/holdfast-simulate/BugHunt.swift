@@ -51,18 +51,22 @@ extension PlantedBug {
     }
 
     /// The options of the runs that look for this bug, and the number of seeds that must catch it.
+    ///
+    /// Any change of the code changes which seeds do. So each limit is at least 15 times the
+    /// measured number of seeds per catch.
     fileprivate var hunt: (options: [String], maxSeeds: Int) {
         switch self {
-        case .voteTwice, .voteForStaleLog: (["--raft"], 10)
-        case .readWithoutQuorum, .commitOldTerm: (["--raft"], 200)
-        case .skipPermissionCheck, .keepRevokedGrant: (["--workload", "access"], 30)
-        case .ignoreLock, .unsyncedChunk:
-            (["--workload", "files", "--nodes", "1"], 50)
-        case .loseRowsInSlotMove, .deleteReferencedChunk:
-            (["--workload", "objects", "--nodes", "1"], 60)
-        case .acknowledgeOneCopy: (["--workload", "objects", "--nodes", "5"], 60)
-        case .unsyncedLog, .commitWithoutQuorum, .applyRetryTwice, .ignoreInvalidation:
-            (["--workload", "objects"], 30)
+        case .voteTwice, .voteForStaleLog: (["--raft"], 30)
+        case .readWithoutQuorum, .commitOldTerm: (["--raft"], 300)
+        case .skipPermissionCheck, .keepRevokedGrant:
+            (["--workload", "access", "--nodes", "1"], 30)
+        case .ignoreLock: (["--workload", "files", "--nodes", "1"], 30)
+        case .unsyncedChunk: (["--workload", "files", "--nodes", "1"], 100)
+        case .unsyncedLog, .ignoreInvalidation: (["--workload", "objects"], 30)
+        case .commitWithoutQuorum, .applyRetryTwice: (["--workload", "objects"], 100)
+        case .deleteReferencedChunk: (["--workload", "objects", "--nodes", "1"], 100)
+        case .loseRowsInSlotMove: (["--workload", "objects", "--nodes", "1"], 300)
+        case .acknowledgeOneCopy: (["--workload", "objects", "--nodes", "5"], 300)
         }
     }
 }
