@@ -49,17 +49,17 @@ package struct HistoryFile {
     /// Checks each key on its own, which suffices (Herlihy and Wing, 1990, §3.1).
     package func check() -> Verdict {
         var verdict = Verdict.linearizable
+        var parts: [[Int]] = []
         for (key, operations) in self.operations.sorted(by: { $0.key < $1.key }) {
             switch LinearizabilityChecker.check(operations, initial: Self.null) {
             case .linearizable: continue
             case .undecided: verdict = .undecided(key: key)
             case .notLinearizable:
                 let part = LinearizabilityChecker.offendingPart(of: operations, initial: Self.null)
-                let lines = part.flatMap { $0.outcome == .unknown ? [$0.call] : [$0.call, $0.end] }
-                return .notLinearizable(lines: lines.sorted())
+                parts.append(part.flatMap { [$0.call, $0.end] }.filter { $0 != .max }.sorted())
             }
         }
-        return verdict
+        return parts.min { $0.count < $1.count }.map { .notLinearizable(lines: $0) } ?? verdict
     }
 
     private mutating func add(_ event: JSONValue?, line: Int) throws(ParseError) {

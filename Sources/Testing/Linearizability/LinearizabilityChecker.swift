@@ -8,10 +8,10 @@ import Primitives
 /// produced it, with each operation taking effect between its call and its return.
 ///
 /// It uses the search of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
-/// Lowe's memoization ("Testing for linearizability", 2017): linearize the first possible call,
-/// continue from there, and backtrack on reaching the return of a call that is not linearized. The
-/// worst case is exponential, so a step limit ends the search with `.undecided`, which tests treat
-/// as a failure.
+/// Lowe's memoization ("Testing for linearizability", 2017): linearize an operation that was called
+/// before every other returned, continue from there, and backtrack if none is possible. The worst
+/// case is exponential, so a step limit ends the search with `.undecided`, which tests treat as a
+/// failure.
 package struct LinearizabilityChecker {
     /// The result of checking a history.
     package enum Verdict: Sendable, Equatable {
@@ -21,155 +21,151 @@ package struct LinearizabilityChecker {
         case undecided
     }
 
-    /// The maximum number of search steps.
-    package static let stepLimit = 5_000_000
+    /// The maximum steps of a search. A step takes about the time and memory of one array element.
+    static let maxSteps = 200_000_000
+    /// The steps that an operation or a state costs, apart from the state's arrays.
+    static let fixedSteps = 50
 
-    private struct Event {
-        let operation: Int
-        let isCall: Bool
-        var previous: Int
-        var next: Int
-        /// The position of a call's return event.
-        var match: Int
+    struct Progress {
+        var steps = 0
+        /// The time of the first return that the last search didn't get past.
+        var time = Int.min
     }
 
-    /// A visited search state: a hash of the linearized operations, and the resulting value.
+    /// Identifies a state of the search.
     private struct Configuration: Hashable {
-        let taken: UInt128
-        let value: UInt64?
+        /// The sum of the linearized operations' `hashes`.
+        var taken: UInt128 = 0
+        var value: UInt64?
+        /// Whether an unknown outcome just took effect. To overwrite it now would achieve nothing.
+        var mustBeObserved = false
     }
 
+    private struct State {
+        var configuration: Configuration
+        /// The number of operations that have been called.
+        var calledCount = 0
+        /// The called operations that are yet to be linearized, latest return first.
+        var open: [Int] = []
+        /// The same for unknown outcomes. Those with equal actions are interchangeable.
+        var unknown: [(operation: Int, count: Int)] = []
+    }
+
+    /// The operations, in the order of their calls.
     private let operations: [ObjectOperation]
-    /// A doubly linked list whose sentinel is at position 0.
-    private var events: [Event]
-    /// The XOR of the linearized operations' `mask`s (Zobrist hashing).
-    private var taken: UInt128 = 0
+    private let hashes: [UInt128]
 
     /// Checks the operations on one object, whose value is `initial` before them.
     package static func check(_ operations: [ObjectOperation], initial: UInt64? = nil) -> Verdict {
-        // Each unknown outcome can double the search, but matters only if something depends on it.
-        let relevant = operations.filter { operation in
-            operation.outcome != .unknown
-                || operation.action != .get
-                    && operations.contains { $0.dependsOn(operation.action.written) }
-        }
-        var checker = LinearizabilityChecker(relevant)
-        return checker.search(from: initial)
+        var progress = Progress()
+        return Self.check(operations, initial: initial, &progress)
     }
 
-    private init(_ operations: [ObjectOperation]) {
-        self.operations = operations
-        var order: [(time: Int, operation: Int, isCall: Bool)] = []
-        for (number, operation) in operations.enumerated() {
-            order.append((operation.call, number, true))
-            order.append((operation.latestEffect, number, false))
+    static func check(
+        _ operations: [ObjectOperation], initial: UInt64?, _ progress: inout Progress
+    ) -> Verdict {
+        let checker = LinearizabilityChecker(operations)
+        progress.steps += operations.count * Self.fixedSteps
+        // Most violations remain if unknown outcomes may take effect repeatedly. That search need
+        // not remember which have been used, so it is far smaller.
+        if operations.contains(where: { $0.outcome == .unknown }),
+            checker.search(from: initial, repeatsUnknown: true, &progress) == .notLinearizable
+        {
+            return .notLinearizable
         }
-        order.sort { ($0.time, $0.operation) < ($1.time, $1.operation) }
-        var events = [Event(operation: -1, isCall: false, previous: -1, next: -1, match: -1)]
-        var calls = [Int](repeating: 0, count: operations.count)
-        for (_, operation, isCall) in order {
-            let position = events.count
-            events[position - 1].next = position
-            events.append(
-                Event(
-                    operation: operation, isCall: isCall, previous: position - 1, next: -1,
-                    match: -1))
-            if isCall {
-                calls[operation] = position
+        return checker.search(from: initial, repeatsUnknown: false, &progress)
+    }
+
+    private init(_ all: [ObjectOperation]) {
+        // An unknown outcome matters only if something depends on it. A refusal depends on any.
+        let needed = Set(all.compactMap(\.neededValue))
+        let hasRefusals = all.contains { $0.outcome == .refused }
+        self.operations = all.filter {
+            $0.outcome != .unknown
+                || $0.action != .get && (hasRefusals || needed.contains($0.action.written))
+        }.sorted { $0.call < $1.call }
+        var firstUnknown: [ObjectOperation.Action: UInt64] = [:]
+        self.hashes = zip(UInt64(1)..., self.operations).map { number, operation in
+            var number = number
+            if operation.outcome == .unknown {
+                number = firstUnknown[operation.action] ?? number
+                firstUnknown[operation.action] = number
+            }
+            return UInt128(StableHash.mix(2 * number)) << 64 | UInt128(StableHash.mix(~number))
+        }
+    }
+
+    private func search(
+        from initial: UInt64?, repeatsUnknown: Bool, _ progress: inout Progress
+    ) -> Verdict {
+        progress.time = .min
+        let limit = progress.steps + Self.maxSteps + self.operations.count * Self.fixedSteps
+        var path: [(state: State, choices: [Int])] = []
+        var visited: Set<Configuration> = []
+        var state = State(configuration: Configuration(value: initial))
+        while progress.steps < limit {
+            progress.steps += Self.fixedSteps + state.open.count + state.unknown.count
+            if visited.insert(state.configuration).inserted {
+                self.addCalls(to: &state)
+                guard let first = state.open.last else { return .linearizable }
+                progress.time = max(progress.time, self.operations[first].end)
+                path.append((state, self.choices(in: state)))
+            }
+            while path.last?.choices.isEmpty == true { path.removeLast() }
+            guard let last = path.last?.state else { return .notLinearizable }
+            state = last
+            self.linearize(path[path.count - 1].choices.removeLast(), in: &state, repeatsUnknown)
+        }
+        return .undecided
+    }
+
+    /// Adds the operations that were called before the first return of an open one.
+    private func addCalls(to state: inout State) {
+        for index in state.calledCount..<self.operations.count {
+            let operation = self.operations[index]
+            if let first = state.open.last, self.operations[first].end < operation.call { return }
+            state.calledCount += 1
+            if operation.outcome != .unknown {
+                let position = state.open.firstIndex { self.operations[$0].end <= operation.end }
+                state.open.insert(index, at: position ?? state.open.count)
+            } else if let position = self.position(ofUnknown: index, in: state) {
+                state.unknown[position].count += 1
             } else {
-                events[calls[operation]].match = position
-            }
-        }
-        self.events = events
-    }
-
-    private mutating func search(from initial: UInt64?) -> Verdict {
-        var path: [(event: Int, value: UInt64?)] = []
-        var tried: Set<Configuration> = []
-        var value = initial
-        var position = self.events[0].next
-        var steps = 0
-        while self.events[0].next >= 0 {
-            steps += 1
-            if steps > Self.stepLimit { return .undecided }
-            let event = self.events[position]
-            if event.isCall {
-                if let after = Self.step(self.operations[event.operation], value),
-                    tried.insert(self.configuration(with: event.operation, after)).inserted
-                {
-                    path.append((position, value))
-                    value = after.value
-                    self.lift(position)
-                    position = self.events[0].next
-                } else {
-                    position = event.next
-                }
-            } else {
-                guard let last = path.popLast() else { return .notLinearizable }
-                value = last.value
-                self.putBack(last.event)
-                position = self.events[last.event].next
-            }
-        }
-        return .linearizable
-    }
-
-    private struct Value { let value: UInt64? }
-
-    /// Returns the value after an operation, or `nil` if its outcome is impossible for `value`.
-    private static func step(_ operation: ObjectOperation, _ value: UInt64?) -> Value? {
-        switch operation.action {
-        case .get:
-            return operation.outcome == .read(value) ? Value(value: value) : nil
-        case .delete:
-            return Value(value: nil)
-        case .put(let new, let condition):
-            let holds =
-                switch condition {
-                case .none: true
-                case .absent: value == nil
-                case .matches(let wanted): value == wanted
-                }
-            switch operation.outcome {
-            case .done: return holds ? Value(value: new) : nil
-            case .refused: return holds ? nil : Value(value: value)
-            case .unknown: return Value(value: holds ? new : value)
-            case .read: return nil
+                state.unknown.append((index, 1))
             }
         }
     }
 
-    private func configuration(with operation: Int, _ after: Value) -> Configuration {
-        Configuration(taken: self.taken ^ Self.mask(operation), value: after.value)
+    /// Returns the operations that are worth linearizing next, the most promising one last.
+    private func choices(in state: State) -> [Int] {
+        let (value, mustBeObserved) = (
+            state.configuration.value, state.configuration.mustBeObserved
+        )
+        let possible = (state.unknown.map(\.operation) + state.open).filter {
+            let operation = self.operations[$0]
+            return operation.isPossible(on: value) && !(mustBeObserved && operation.isBlindWrite)
+                && !(operation.outcome == .unknown && operation.action.written == value)
+        }
+        // An operation that changes nothing can't stand in another's way.
+        return possible.last { !self.operations[$0].writes }.map { [$0] } ?? possible
     }
 
-    private static func mask(_ operation: Int) -> UInt128 {
-        let number = 2 * UInt64(operation)
-        return UInt128(StableHash.mix(number + 1)) << 64 | UInt128(StableHash.mix(number + 2))
+    private func linearize(_ index: Int, in state: inout State, _ repeatsUnknown: Bool) {
+        let operation = self.operations[index]
+        if operation.writes { state.configuration.value = operation.action.written }
+        state.configuration.mustBeObserved = operation.outcome == .unknown
+        if operation.outcome != .unknown {
+            state.open.removeAll { $0 == index }
+        } else if repeatsUnknown {
+            return
+        } else if let position = self.position(ofUnknown: index, in: state) {
+            state.unknown[position].count -= 1
+            if state.unknown[position].count == 0 { state.unknown.remove(at: position) }
+        }
+        state.configuration.taken &+= self.hashes[index]
     }
 
-    /// Removes a call and its return from the list.
-    private mutating func lift(_ call: Int) {
-        self.taken ^= Self.mask(self.events[call].operation)
-        self.unlink(call)
-        self.unlink(self.events[call].match)
-    }
-
-    private mutating func putBack(_ call: Int) {
-        self.taken ^= Self.mask(self.events[call].operation)
-        self.link(self.events[call].match)
-        self.link(call)
-    }
-
-    private mutating func unlink(_ position: Int) {
-        let event = self.events[position]
-        self.events[event.previous].next = event.next
-        if event.next >= 0 { self.events[event.next].previous = event.previous }
-    }
-
-    private mutating func link(_ position: Int) {
-        let event = self.events[position]
-        self.events[event.previous].next = position
-        if event.next >= 0 { self.events[event.next].previous = position }
+    private func position(ofUnknown index: Int, in state: State) -> Int? {
+        state.unknown.firstIndex { self.hashes[$0.operation] == self.hashes[index] }
     }
 }

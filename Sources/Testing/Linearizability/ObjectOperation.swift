@@ -1,14 +1,14 @@
 /// One client operation on an object, with its outcome.
 package struct ObjectOperation: Sendable, Equatable {
     /// A put's precondition on the current value.
-    package enum Condition: Sendable, Equatable {
+    package enum Condition: Sendable, Hashable {
         case none
         case absent
         case matches(UInt64)
     }
 
     /// The requested operation.
-    package enum Action: Sendable, Equatable, CustomStringConvertible {
+    package enum Action: Sendable, Hashable, CustomStringConvertible {
         case put(UInt64, Condition)
         case delete
         case get
@@ -53,14 +53,24 @@ package struct ObjectOperation: Sendable, Equatable {
     /// The last time at which the operation can take effect.
     var latestEffect: Int { self.outcome == .unknown ? .max : self.end }
 
-    /// Returns whether the operation's outcome or effect may be due to finding `value`.
-    func dependsOn(_ value: UInt64?) -> Bool {
+    /// Whether the operation sets the value, if it takes effect.
+    var writes: Bool { self.action != .get && self.outcome != .refused }
+
+    /// Whether the operation sets the value, whatever it was.
+    var isBlindWrite: Bool { self.writes && self.neededValue == nil }
+
+    /// The value that a read returned or a put's precondition asks for, if any.
+    var neededValue: UInt64?? {
         switch (self.action, self.outcome) {
-        case (_, .refused): true
-        case (_, .read(let found)): found == value
-        case (.put(_, .matches(let wanted)), _): wanted == value
-        case (.put(_, .absent), _): value == nil
-        case _: false
+        case (_, .read(let found)): .some(found)
+        case (.put(_, .matches(let wanted)), _): .some(wanted)
+        case (.put(_, .absent), _): .some(nil)
+        case _: .none
         }
+    }
+
+    /// Returns whether the operation can take effect, or be refused, on finding `value`.
+    func isPossible(on value: UInt64?) -> Bool {
+        (self.neededValue.map { $0 == value } ?? true) != (self.outcome == .refused)
     }
 }

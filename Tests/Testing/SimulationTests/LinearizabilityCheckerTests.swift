@@ -37,7 +37,7 @@ struct LinearizabilityCheckerTests {
             Operation(.put(1, .none), .done, call: 1, end: 2),
             Operation(.get, .read(nil), call: 3, end: 4),
         ])
-        #expect(verdict != .linearizable)
+        #expect(verdict == .notLinearizable)
     }
 
     @Test func `concurrent operations may take effect in either order`() {
@@ -62,7 +62,7 @@ struct LinearizabilityCheckerTests {
             Self.check([
                 put, other, Operation(.get, .read(1), call: 5, end: 6),
                 Operation(.get, .read(2), call: 7, end: 8),
-            ]) != .linearizable)
+            ]) == .notLinearizable)
     }
 
     @Test func `the outcome of a conditional put must match its condition`() {
@@ -70,12 +70,12 @@ struct LinearizabilityCheckerTests {
             Self.check([
                 Operation(.put(1, .none), .done, call: 1, end: 2),
                 Operation(.put(2, .absent), .done, call: 3, end: 4),
-            ]) != .linearizable)
+            ]) == .notLinearizable)
         #expect(
             Self.check([
                 Operation(.put(1, .none), .done, call: 1, end: 2),
                 Operation(.put(2, .matches(1)), .refused, call: 3, end: 4),
-            ]) != .linearizable)
+            ]) == .notLinearizable)
     }
 
     /// A history of a real register passes, and fails once a read of an unwritten value is added.
@@ -103,6 +103,66 @@ struct LinearizabilityCheckerTests {
         }
         #expect(Self.check(operations) == .linearizable)
         operations.append(Operation(.get, .read(10_000), call: time + 100, end: time + 101))
-        #expect(Self.check(operations) != .linearizable)
+        #expect(Self.check(operations) == .notLinearizable)
+    }
+
+    private static func randomOperation(_ generator: inout SeededGenerator) -> Operation {
+        let (value, other) = (UInt64(generator.below(3)), UInt64(generator.below(3)))
+        let kinds: [(Operation.Action, Operation.Outcome)] = [
+            (.get, .read(value)), (.get, .read(nil)), (.delete, .done), (.delete, .unknown),
+            (.put(value, .none), .done), (.put(value, .none), .unknown),
+            (.put(value, .absent), .done), (.put(value, .absent), .refused),
+            (.put(value, .matches(other)), .done), (.put(value, .matches(other)), .refused),
+            (.put(value, .matches(other)), .unknown),
+        ]
+        let ((action, outcome), call) = (kinds[generator.below(kinds.count)], generator.below(20))
+        return Operation(action, outcome, call: call, end: call + generator.below(10))
+    }
+
+    /// Tries every order.
+    private static func hasOrder(_ operations: [Operation], from value: UInt64?) -> Bool {
+        let ends = operations.filter { $0.outcome != .unknown }.map(\.end)
+        guard let firstEnd = ends.min() else { return true }
+        return operations.indices.contains { index in
+            var rest = operations
+            let next = rest.remove(at: index)
+            guard next.call <= firstEnd else { return false }
+            switch next.action {
+            case .get: return next.outcome == .read(value) && Self.hasOrder(rest, from: value)
+            case .delete: return Self.hasOrder(rest, from: nil)
+            case .put(let new, let condition):
+                let holds = condition == .none || condition == value.map { .matches($0) } ?? .absent
+                return holds != (next.outcome == .refused)
+                    && Self.hasOrder(rest, from: holds ? new : value)
+            }
+        }
+    }
+
+    @Test func `verdicts and offending parts agree with a search of every order`() {
+        var generator = SeededGenerator(seed: 1)
+        var violations = 0
+        for _ in 0..<5_000 {
+            let history = (0...generator.below(9)).map { _ in Self.randomOperation(&generator) }
+            let isValid = Self.hasOrder(history, from: nil)
+            #expect(Self.check(history) == (isValid ? .linearizable : .notLinearizable))
+            let part = LinearizabilityChecker.offendingPart(of: history)
+            #expect(Self.hasOrder(part, from: nil) == isValid)
+            if !isValid { violations += 1 }
+        }
+        #expect((1_000...4_000).contains(violations))
+    }
+
+    @Test func `many unknown outcomes neither hide a violation nor lengthen its proof`() {
+        var operations = (0..<300 as Range<UInt64>).flatMap { number in
+            let time = 4 * Int(number)
+            return [
+                Operation(.put(number % 5, .matches(number % 4)), .unknown, call: time, end: time),
+                Operation(.put(number % 3, .none), .done, call: time + 1, end: time + 2),
+                Operation(.get, .read(number % 3), call: time + 2, end: time + 3),
+            ]
+        }
+        let wrong = Operation(.get, .read(5), call: 1_000, end: 1_010)
+        operations.append(wrong)
+        #expect(LinearizabilityChecker.offendingPart(of: operations) == [wrong])
     }
 }
