@@ -17,7 +17,8 @@ extension MachineScenario.Fault {
             }
             // Clients meet the corrupt chunks first. A scrub finds the rest.
             try await run.cluster.wait(for: .seconds(2))
-            try await run.holdfast(["scrub"], status: 1)
+            let text = try await run.holdfast(["scrub"], status: 1)
+            guard text.contains("had bad chunks") else { throw .expected("bad chunks: \(text)") }
             try await run.expect("a scrub that finds nothing") { () throws(ProcessClusterError) in
                 try await run.cluster.wait(for: Self.span)
                 do { try await run.holdfast(["scrub"]) } catch { return false }

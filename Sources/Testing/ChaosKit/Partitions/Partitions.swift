@@ -126,6 +126,7 @@ package struct Partitions: Sendable {
     ) async throws(ProcessClusterError) -> Range<Duration> {
         try await self.cluster.wait(for: Self.quietPeriod)
         let (began, start) = (workload.now, self.cluster.loop.now)
+        let oldHolds = await self.network.holdCount
         var state = NetworkState()
         for step in schedule.steps {
             try await self.change(from: state, to: step.state)
@@ -133,6 +134,9 @@ package struct Partitions: Sendable {
             try await self.cluster.wait(for: step.span)
         }
         let healed = workload.now
+        let holds = await self.network.holdCount - oldHolds
+        guard holds > 0 else { throw .expected("the fault to hold back traffic between nodes") }
+        self.report("  the proxies held back traffic \(holds) times")
         self.cluster.timeline.fault(schedule.summary, since: start)
         try await self.change(from: state, to: NetworkState())
         _ = try await self.cluster.wait(

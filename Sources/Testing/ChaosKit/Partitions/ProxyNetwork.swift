@@ -26,6 +26,8 @@ package actor ProxyNetwork {
     private var state = NetworkState()
     private var listeners: [Link: any Listener] = [:]
     private var connectionCount = 0
+    /// How often a cut or a delay has held something back, which proves that a fault struck.
+    private(set) var holdCount = 0
 
     /// Creates the proxies, which listen from the first `apply` on.
     ///
@@ -104,7 +106,10 @@ package actor ProxyNetwork {
             while true {
                 let bytes = await self.read(source)
                 // Bytes that arrive meanwhile wait for up to twice the delay.
-                if let delay = self.state.delays[link] { try await self.loop.sleep(for: delay) }
+                if let delay = self.state.delays[link] {
+                    self.holdCount += 1
+                    try await self.loop.sleep(for: delay)
+                }
                 try await self.hold { !self.state.cut.contains(link) }
                 guard !bytes.isEmpty else { return sink.finishWriting() }
                 try await sink.write(bytes, by: self.deadline)
@@ -134,6 +139,7 @@ package actor ProxyNetwork {
 
     private func hold(until isOpen: () -> Bool) async throws {
         let deadline = self.deadline
+        if !isOpen() { self.holdCount += 1 }
         while !isOpen() {
             guard self.loop.now < deadline else { throw StreamError.deadlineExceeded }
             try await self.loop.sleep(for: Self.pollInterval)
