@@ -222,4 +222,17 @@ import Testing
             expectEqual(try await ben.names(in: "ben:1"), [])
         }
     }
+
+    @Test func `a folder can be downloaded while a subfolder is deleted`() throws {
+        try APIClient.run { _, ben in
+            // With some head start, the deletion falls between the listings of the two folders.
+            for step in 0..<20 {
+                try await ben.put("ben/top/sub/file?parents=true", "text")
+                async let archive = ben.send("GET", "/v1/archive/ben/top")
+                try await ben.wait(.microseconds(100 * step))
+                try await ben.expect(204, "DELETE /dav/ben/top/sub")
+                expectEqual(try await archive.status, .ok)
+            }
+        }
+    }
 }

@@ -12,6 +12,8 @@ package final class ZipDownload {
     /// The maximum total length of all paths.
     private static let maxPathBytes = 32 << 20
     private static let stepTimeout: Duration = .seconds(30)
+    /// How often the listing starts again because a folder disappeared during it.
+    private static let maxRestarts = 3
 
     private let layout: ZipLayout
     /// The files' sources, in layout order.
@@ -61,6 +63,20 @@ package final class ZipDownload {
     package static func prepare(
         _ folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, on loop: any EventLoop
+    ) async throws(DriveError) -> ZipDownload? {
+        for _ in 0..<Self.maxRestarts {
+            do throws(DriveError) {
+                return try await Self.list(folder, name, drive, subject, drives, loop)
+            } catch {
+                guard error == .refused(.noSuchItem) else { throw error }
+            }
+        }
+        return try await Self.list(folder, name, drive, subject, drives, loop)
+    }
+
+    private static func list(
+        _ folder: LocatedItem, _ name: String, _ drive: BucketName, _ subject: Subject,
+        _ drives: DriveAccess, _ loop: any EventLoop
     ) async throws(DriveError) -> ZipDownload? {
         var layout = ZipLayout()
         var sources: [Source] = []
