@@ -102,13 +102,15 @@ package struct MachineRun: Sendable {
         }
     }
 
-    /// Waits until all nodes are ready and vote, and no health check fails.
+    /// Waits until all nodes are ready and vote, no health check fails, and no copy is missing.
     func awaitHealth() async throws(ProcessClusterError) {
         let count = self.cluster.nodes.count
         try await self.expect("a healthy cluster") { () throws(ProcessClusterError) in
             try await self.cluster.checkAllRunning()
             guard let status = await self.cluster.status() else { return false }
-            return !status.isDegraded && status.reports.count(where: \.ready) == count
+            // No check fails while a new leader has yet to count its group's missing copies.
+            let isCounted = status.uncountedGroups.isEmpty && !status.repairs.isCounting
+            return isCounted && !status.isDegraded && status.reports.count(where: \.ready) == count
                 && status.groups.allSatisfy { $0.voters.count == count }
         }
     }
