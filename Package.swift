@@ -276,8 +276,10 @@ let all: [Target] = [
     program(
         "Sources/Testing/holdfast-fuzz",
         """
-        CFuzzing Catalog ChunkProtocol Compression Delta FileClient Formats HTTPSyntax IORuntime
-        NextcloudAPI Node Primitives S3API Settings Signing SyncPlan WebDAV Wire
+        Backup CFuzzing CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient Compression
+        Consensus Cryptography Delta EdgeNode FileClient Formats HTTPSyntax HTTPTransport Health
+        IORuntime MetaNode NextcloudAPI Node ObjectAccess OrderedStorage PeerTransport Primitives
+        S3API Settings Signing SimulatedRuntime Simulation SyncPlan Telemetry WebDAV Wire Workloads
         """),
     program(
         "Sources/Testing/holdfast-simulate",

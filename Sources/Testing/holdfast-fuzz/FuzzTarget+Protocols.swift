@@ -1,8 +1,13 @@
 import CFuzzing
+import ClusterClient
 import Compression
+import Cryptography
 import Delta
 import Formats
 import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import PeerTransport
 import Primitives
 import S3API
 import Signing
@@ -36,6 +41,13 @@ extension FuzzTarget {
             if case .head(let head, _) = outcome { return head }
             return nil as ResponseHead?
         },
+        Self("http.proxy", "\r\n\r\n\0\r\nQUIT\n!\u{11}\0\u{c}1234abcdxxyy") {
+            if case .client(let address) = ProxyHeader($0) {
+                address
+            } else {
+                nil as SocketAddress?
+            }
+        },
         Self("http.chunked", "5;a=b\r\nhello\r\n1\r\nx\r\n0\r\nA: b\r\n\r\n", parse: Self.chunked),
         Self("http.h2-head", ":method GET\n:scheme https\n:path /a?b\n:authority h\ncookie a=b") {
             var builder = HTTP2RequestBuilder(limits: HeadLimits())
@@ -67,6 +79,20 @@ extension FuzzTarget {
             return true
         },
         Self("peer.frames", bytes: [Self.frameSample], Self.frames),
+        Self("peer.call-heads", bytes: [Array(repeating: 0, count: 16)]) {
+            _ = (try? CallResponseHead(reading: $0), try? RefusalCause.error(code: 1, payload: $0))
+            return try CallRequestHead(reading: $0)
+        },
+        Self("peer.forwarded-call", bytes: [[1, 0, 0, 0, 2, 0, 1, 0, 0, 0, 3]]) {
+            try ForwardedCall(unwrapping: PeerRequest(kind: 1, head: $0))
+        },
+        Self("peer.tls-records", bytes: [[23, 3, 3, 0, 2, 1, 2, 0, 0, 0]]) {
+            var scanner = RecordScanner()
+            return $0.withUnsafeBytes { scanner.pass($0, maySeal: true) }
+        },
+        Self("peer.child-output", bytes: [[1, 0, 0, 0, 9, 0, 0, 0, 0]]) {
+            IsolatedResult(output: $0) == .invalidInput ? nil : true
+        },
         Self("body.patch", bytes: [[0x72, 0x73, 2, 0x36, 2, 97, 98, 0x45, 1, 8, 0]], Self.patch),
         Self("body.piece-sums", bytes: [[]]) { try PieceSum.decode($0) },
         Self("body.tar", bytes: [Self.tarSample], Self.tar),

@@ -1,30 +1,124 @@
+import Backup
+import CachePolicy
+import Catalog
 import ChunkProtocol
+import Cryptography
 import FileClient
+import IORuntime
+import Node
+import ObjectAccess
 import Primitives
+import Settings
+import SimulatedRuntime
+import Wire
 
 extension FuzzTarget {
-    /// What is read from disks, apart from the messages.
+    private static let chunk = ChunkName(incarnation: 1, counter: 2)
+    private static let key = sample(SymmetricKey(bytes: Array(1...32)))
+    private static let nonce: [UInt8] = Array(1...12)
+    static let ring = MasterKeyRing(MasterKey(Self.key))
+
+    /// The parsers of files.
     static let storage: [FuzzTarget] = [
         Self("disk.segment-header", bytes: Self.segmentSamples) {
             try SegmentFormat.readHeader($0[...], segment: 1, offset: 0).recordBytes
         },
-        // The target appends the checksum, which would otherwise refuse almost every input.
-        Self("disk.upload-record", bytes: [Self.uploadSample]) { bytes in
-            var writer = ByteWriter()
-            writer.writeRaw(bytes)
-            writer.write(CRC32C.of(bytes))
-            return UploadRecordFormat.decode(writer.bytes)
+        Self("disk.upload-record", bytes: [Self.uploadSample]) {
+            UploadRecordFormat.decode(Self.appendingChecksum(to: $0))
         },
+        Self("disk.download-record", bytes: [Self.downloadSample]) {
+            let bytes = Self.appendingChecksum(to: Array($0.prefix(49))) + $0.dropFirst(53)
+            return PartialRecord(bytes, etag: "a", sizeBytes: 20 << 20)
+        },
+        Self("disk.cache-block", bytes: [Self.blockSample], Self.block),
+        .text("disk.cache-name", "1-2.0.100.ab") { BlockFiles.entry(named: $0) },
+        .text("disk.backup-name", "packs/ab-100") { BlobIndex.headerBytes(of: $0) },
+        Self(
+            "disk.backup-file",
+            bytes: [RepositoryFormat.seal([1], as: [2], key: Self.key, nonce: Self.nonce)]
+        ) { RepositoryFormat.open($0, as: [2], key: Self.key) },
+        // A page states its size, which is at most 256 MiB.
+        Self("disk.backup-page", bytes: [BlobIndex.compress(Self.nonce)], fixedBytes: 257 << 20) {
+            BlobIndex.decompress($0)
+        },
+        .text("disk.master-keys", Self.ring.text) { try MasterKeyRing(text: $0) },
+        Self(
+            "disk.wrapped-secret",
+            bytes: [Self.ring.newest.wrap([1], context: "", nonce: Self.nonce)]
+        ) { try Self.ring.unwrap($0, context: "") },
+        .text("disk.node-configuration", Self.configurationSample) { text in
+            try Self.roundTrip(NodeConfiguration(text: text)) { try .init(text: $0.text) }
+        },
+        Self("disk.known-nodes", "6 10.0.0.6:9206 meta,edge\n5 removed\n") { bytes in
+            try Self.withDisk { files in
+                try Self.create("/d/nodes", bytes, files)
+                try KnownNodes().read(from: "/d", files)
+            }
+        },
+        Self("disk.settings", "# c\r\na = 1\nb=x y\n") {
+            try SettingsFile($0, path: "", known: ["a", "b"])
+        },
+        .text("disk.media-types", "text/plain txt text # c\n") { MediaTypes(parsing: $0) },
     ]
 
+    private static let configurationSample = """
+        cluster = 000102030405060708090a0b0c0d0e0f
+        node = 2
+        zone = north 1
+        roles = meta,store,edge
+        peer = h:1
+        edge = [::1]:2
+        https = h:3
+        admin = h:4
+        peers = 1@a:1,2@h:1,3@c:1
+        voters = 1,2,3
+        groups = 0,1,2
+        routes = 3@d:1
+        """
+
+    /// Without this, a checksum would refuse almost every input.
+    static func appendingChecksum(to bytes: [UInt8]) -> [UInt8] {
+        var writer = ByteWriter()
+        writer.writeRaw(bytes)
+        writer.write(CRC32C.of(bytes))
+        return writer.bytes
+    }
+
+    private static func withDisk<Value>(_ work: (any FileSystem) throws -> Value) throws -> Value {
+        let simulator = Simulator(seed: 1)
+        defer { simulator.discard() }
+        return try work(simulator.makeNode("n", host: "10.0.0.1").environment.files)
+    }
+
+    private static func create(_ path: String, _ bytes: [UInt8], _ files: any FileSystem) throws {
+        let folders = path.splitBytes(separator: "/").dropLast()
+        try files.makeDirectoryDurably("/" + folders.joined(separator: "/"))
+        try files.replace(path, with: bytes)
+    }
+
+    private static func block(_ bytes: [UInt8]) throws -> VerifiedFrames? {
+        let entry = DiskIndex.Entry(BlockKey(chunk: Self.chunk, block: 0), sizeBytes: bytes.count)
+        let reference = ChunkReference(name: Self.chunk, plainLength: 12, sealedLength: 28)
+        let request = sample(FrameRequest(0..<1, of: reference, key: Self.key))
+        return try Self.withDisk { files in
+            let blocks = BlockFiles(in: "/d", files)
+            try Self.create(blocks.path(of: entry), bytes, files)
+            return try blocks.read(request, from: entry)
+        }
+    }
+
+    private static var blockSample: [UInt8] {
+        let frame = FrameSealing(chunkKey: Self.key).seal(Self.nonce, number: 0, isLast: true)
+        return [1] + SealedFrames(lengths: [frame.count], body: [frame]).encoded
+    }
+
     private static var segmentSamples: [[UInt8]] {
-        let (name, slot) = (ChunkName(incarnation: 1, counter: 2), Slot(rawValue: 3))
-        let time = Timestamp(milliseconds: 4)
+        let (slot, time) = (Slot(rawValue: 3), Timestamp(milliseconds: 4))
         let record = SegmentFormat.Record(
-            chunk: name, slot: slot, storedAt: time,
+            chunk: Self.chunk, slot: slot, storedAt: time,
             frames: [SealedFrame(sealedBytes: 100, checksum: 5)])
         let tombstones = SegmentFormat.Tombstones(
-            deletedAt: time, chunks: [.init(name: name, slot: slot)])
+            deletedAt: time, chunks: [.init(name: Self.chunk, slot: slot)])
         return [
             SegmentFormat.header(of: record, segment: 1, offset: 0),
             Array(SegmentFormat.record(of: tombstones, segment: 1, offset: 0).prefix(64)),
@@ -37,5 +131,9 @@ extension FuzzTarget {
         for text in ["bucket", "key", "upload"] { writer.writeString(text) }
         for number: UInt64 in [100 << 20, 1, 8 << 20] { writer.write(number) }
         return writer.bytes
+    }
+
+    private static var downloadSample: [UInt8] {
+        PartialRecord(etag: "a", plan: PartPlan(sizeBytes: 20 << 20)).bytes
     }
 }

@@ -1,11 +1,15 @@
-import CFuzzing
 import Catalog
+import Cryptography
 import FileClient
 import Formats
 import HTTPSyntax
+import Health
+import IORuntime
 import NextcloudAPI
+import Node
 import Primitives
 import S3API
+import Settings
 import Signing
 import SyncPlan
 import WebDAV
@@ -19,9 +23,7 @@ extension FuzzTarget {
     /// The parsers of documents, header values and names.
     static let texts: [FuzzTarget] = [
         Self("document.json", #"{"a":[1,-2.5e3,true,null,"\u00e9\ud83d\ude00\n"],"b":{}}"#) {
-            guard let value = JSONValue($0) else { return nil as JSONValue? }
-            if JSONValue(value.bytes) != value { holdfast_fuzz_fail("changes when written") }
-            return value
+            Self.roundTrip(JSONValue($0)) { JSONValue($0.bytes) }
         },
         Self(
             "document.xml",
@@ -55,6 +57,16 @@ extension FuzzTarget {
             #"{"Statement":[{"Resource":"https://h/a*","Condition":{"DateLessThan":"#
                 + #"{"AWS:EpochTime":1700000000},"IpAddress":{"AWS:SourceIp":"1.2.3.0/24"}}}]}"#
         ) { try CloudFrontPolicy($0) },
+        Self(
+            "document.listing",
+            "<ListBucketResult><EncodingType>url</EncodingType><Contents><Key>a%20</Key><Size>7"
+                + "</Size><LastModified>2026-01-31T12:00:00.000Z</LastModified><ETag>x</ETag>"
+                + "</Contents></ListBucketResult>"
+        ) { ListingPage(try XMLElement.read($0)) },
+        Self(
+            "document.status",
+            #"{"node":1,"nodes":[],"groups":[],"caches":[],"problems":[],"copies":3}"#
+        ) { JSONValue($0)?.decode(as: ClusterStatus.self) },
         Self("document.ignore-rules", "*.tmp\n/a/**/b?/\n![a-c]x\n# c\n") {
             IgnoreRules($0).matches(Array("a/aaaaaaaaaaaaaaaa/b/c.tmp".utf8), isFolder: false)
         },
@@ -78,6 +90,18 @@ extension FuzzTarget {
         .text("header.parameters", #"form-data; name="a\"b"; x=y"#) { HeaderParameters($0)["x"] },
         .text("header.if", #"</a> (<urn:uuid:1> ["e"]) (Not <DAV:no-lock>)"#) { IfHeader($0) },
         .text("text.iso-time", "2026-01-01T00:00:00.123+01:00") { ISOTime.nanoseconds(of: $0) },
+        .text("text.seconds", "-1700000000.5") { Timestamp.nanoseconds(ofDecimalSeconds: $0) },
+        .text("text.duration", "30d") { DurationText.parse($0) },
+        .text("text.size", "1.5 GiB") { SizeText.parse($0) },
+        .text("text.address", "[::1]:80") { SocketAddress($0) },
+        .text("text.node-uri", "holdfast://\(String(repeating: "0f", count: 16))/node/7/store+edge")
+        {
+            _ = NodeURI.parseAuthority($0)
+            return NodeURI.parse($0)
+        },
+        .text("text.join-token", "hfj1_" + String(repeating: "A", count: 96)) {
+            JoinToken(text: $0)
+        },
         .text("text.network", "10.0.0.0/8", "2001:db8::1.2.3.4/128") { IPNetwork($0) },
         .text("text.base64", "YWJjZA==", "YQ") { Base64.decode($0) ?? Base64.decodeForURL($0) },
         .text("text.base32", "MFRGG") { Base32.decode($0) },

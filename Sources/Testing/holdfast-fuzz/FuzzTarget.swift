@@ -1,7 +1,4 @@
 import CFuzzing
-import Node
-import Primitives
-import Wire
 
 /// A parser, and the samples from which its inputs are derived. The samples are the kept corpus:
 /// add each input that has failed.
@@ -10,63 +7,25 @@ struct FuzzTarget {
         var isAccepted: Bool
         /// Where the parser stopped, if that is known.
         var offset: Int?
+        /// Anything else that tells inputs apart.
+        var detail: [UInt8] = []
     }
 
     /// What a parser may allocate for each byte of input, in addition to `fixedBytes`. Memory that
     /// it has freed again counts too.
     static let bytesPerInputByte = 1024
 
-    /// Importing `Node` links the modules of every role, and with them their messages.
-    static var all: [FuzzTarget] { Self.messages + Self.protocols + Self.texts + Self.storage }
-
-    private static let formerFailures = [
-        // An item that is not the root and has no name.
-        "wire.Catalog.Item": [
-            "01" + String(repeating: "09", count: 16) + "00" + String(repeating: "00", count: 16)
-                + "03000000616161"
-                + String(repeating: "00", count: 16) + "01" + String(repeating: "00", count: 64)
-        ],
-        // 65,536 home sets of no replicas.
-        "wire.Placement.Layout": ["01" + "0100000000000000" + "0010" + "00000000" + "00000100"],
-    ]
+    static var all: [FuzzTarget] {
+        Self.messages + Self.protocols + Self.texts + Self.storage + Self.stores
+            + [APISession.target()]
+    }
 
     let name: String
     var samples: [[UInt8]]
-    var hasValidSample = true
     var fixedBytes = 1 << 20
+    /// How many mutations a default run makes.
+    var inputsPerSample = 1000
     let parse: @Sendable ([UInt8]) -> Outcome
-
-    /// Every `WireMessage` in the program that is not generic: calls, commands, queries, rows, log
-    /// entries and backups. They are found in the type records, so that none can be forgotten.
-    private static var messages: [FuzzTarget] {
-        let types = (0..<holdfast_fuzz_type_count()).compactMap { index in
-            holdfast_fuzz_type(index).flatMap {
-                unsafeBitCast($0, to: Any.Type.self) as? any WireMessage.Type
-            }
-        }
-        guard !types.isEmpty else { holdfast_fuzz_fail("found no WireMessage") }
-        return types.map { Self.message($0) }.sorted { $0.name < $1.name }
-    }
-
-    /// A message that is accepted must also survive being encoded and decoded again.
-    private static func message<Message: WireMessage>(_ type: Message.Type) -> FuzzTarget {
-        // The name of a private type contains an address in parentheses.
-        let path = String(reflecting: type).splitBytes(separator: ".").filter { $0.first != "(" }
-        let name = "wire." + path.joined(separator: ".")
-        let samples =
-            [0, 1].map { [UInt8](repeating: $0, count: 384) }
-            + Self.formerFailures[name, default: []].compactMap { Hex.decode($0) }
-        return FuzzTarget(name: name, samples: samples, hasValidSample: false) { bytes in
-            var reader = ByteReader(bytes)
-            guard let encoded = (try? Message(from: &reader))?.encoded else {
-                return Outcome(isAccepted: false, offset: reader.offset)
-            }
-            guard (try? Message(decoding: encoded))?.encoded == encoded else {
-                holdfast_fuzz_fail("does not decode what it encodes")
-            }
-            return Outcome(isAccepted: true, offset: reader.offset)
-        }
-    }
 }
 
 extension FuzzTarget {
@@ -95,4 +54,18 @@ extension FuzzTarget {
             try parse(String(decoding: $0, as: UTF8.self))
         }
     }
+
+    /// Checks that an accepted value is the same after being written and read again.
+    static func roundTrip<Value: Equatable>(
+        _ value: Value?, _ again: (Value) throws -> Value?
+    ) -> Value? {
+        if let value, (try? again(value)) != value { holdfast_fuzz_fail("changes when written") }
+        return value
+    }
+}
+
+/// Unwraps a part of a sample.
+func sample<Value>(_ value: Value?, file: String = #fileID, line: Int = #line) -> Value {
+    guard let value else { holdfast_fuzz_fail("invalid sample at \(file):\(line)") }
+    return value
 }

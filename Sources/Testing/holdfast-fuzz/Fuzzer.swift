@@ -27,7 +27,7 @@ struct Fuzzer {
     mutating func runMutations(_ count: Int) {
         if self.inputCount == 0 {
             for sample in self.target.samples { self.run(sample, isSample: true) }
-            if self.target.hasValidSample, self.acceptedCount == 0 {
+            if self.acceptedCount == 0 {
                 holdfast_fuzz_fail("accepted none of its samples")
             }
         }

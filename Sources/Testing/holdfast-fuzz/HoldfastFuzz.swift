@@ -14,7 +14,7 @@ enum HoldfastFuzz {
 
           --target NAME  one target, or those that begin with NAME and a dot (default: all)
           --seed S       the seed of the mutations (default 1)
-          --seconds N    processor time in total (default: 1,000 inputs per sample)
+          --seconds N    processor time in total (default: a fixed number of inputs)
           --input HEX    run only this input
           --samples FILE start from the hexadecimal words of FILE that a target accepts, too
           --verbose      print each target's counts
@@ -22,7 +22,6 @@ enum HoldfastFuzz {
         Exits with 0 on success, 1 if an input failed, and 2 for a usage error.
 
         """
-    private static let inputsPerSample = 1000
     private static let hangSeconds: Int32 = 2
 
     static func main() {
@@ -60,6 +59,7 @@ enum HoldfastFuzz {
             let seconds = UInt32(options.value("seconds") ?? "0"),
             let input = Hex.decode(options.value("input") ?? "")
         else { return Self.usageError("invalid value for --seed, --seconds or --input") }
+        holdfast_fuzz_watch(Self.hangSeconds)
         let all = FuzzTarget.all
         let name = options.value("target")
         let exact = all.filter { $0.name == name }
@@ -67,7 +67,6 @@ enum HoldfastFuzz {
         var targets = exact.isEmpty ? all.filter { $0.name.hasPrefix(prefix) } : exact
         guard !targets.isEmpty else { return Self.usageError("no such target") }
 
-        holdfast_fuzz_watch(Self.hangSeconds)
         for index in targets.indices {
             let parse = targets[index].parse
             targets[index].samples += samples.filter { parse($0).isAccepted }
@@ -79,7 +78,7 @@ enum HoldfastFuzz {
                 if options.isGiven("input") {
                     fuzzers[index].run(input)
                 } else {
-                    let perSample = seconds == 0 ? Self.inputsPerSample : Self.inputsPerSample / 10
+                    let perSample = targets[index].inputsPerSample / (seconds == 0 ? 1 : 10)
                     fuzzers[index].runMutations(perSample * targets[index].samples.count)
                 }
             }
@@ -89,10 +88,7 @@ enum HoldfastFuzz {
             Terminal.write(fuzzer.line + "\n", to: .output)
         }
         let inputCount = fuzzers.reduce(0) { $0 + $1.inputCount }
-        let acceptingCount = fuzzers.count { $0.acceptedCount > 0 }
-        Terminal.write(
-            "\(acceptingCount) of \(fuzzers.count) targets accepted an input\n"
-                + "fuzz: passed inputs=\(inputCount)\n", to: .output)
+        Terminal.write("fuzz: passed inputs=\(inputCount) targets=\(fuzzers.count)\n", to: .output)
         return 0
     }
 

@@ -37,7 +37,7 @@ struct Mutator {
         }
         let number = Self.numbers[self.number(below: Self.numbers.count)]
         let length = 1 + self.number(below: 16)
-        switch self.number(below: 12) {
+        switch self.number(below: 13) {
         case 0: replace(1, [UInt8(self.number(below: 256))])
         case 1, 2: replace(1, [UInt8(self.number(below: length))])
         case 3: if place < bytes.count { bytes[place] ^= 1 << UInt8(length % 8) }
@@ -58,6 +58,15 @@ struct Mutator {
             var run = piece
             for _ in 0..<(self.number(below: 32) == 0 ? self.number(below: 12) : 0) { run += run }
             replace(0, run)
+        case 11:
+            // Cursors, tokens and policies are binary formats in Base64.
+            let start = bytes[..<place].lastIndex(of: UInt8(ascii: "=")).map { $0 + 1 } ?? 0
+            let word = bytes[start...].prefix { !"&| \"".utf8.contains($0) }
+            guard let inner = Base64.decodeForURL(String(decoding: word, as: UTF8.self)) else {
+                return
+            }
+            let changed = Base64.encodeForURL(self.mutate(inner, stoppedAt: nil, other: other))
+            bytes.replaceSubrange(word.indices, with: changed.utf8)
         default:
             // Names and keys in binary formats have a length before them.
             var writer = ByteWriter()

@@ -1,0 +1,137 @@
+/// The samples of `APISession`: one valid request per line, for each operation that parses
+/// something of its own.
+///
+/// A word `name=member` before a request stores that JSON member or XML element of the response,
+/// and `$name` inserts it.
+enum APISamples {
+    /// The requests that create what the others refer to.
+    static let setup = Self.lines(
+        #"""
+        POST /v1/users||{"username":"ben","display_name":"B","email":"b@c.de","quota_bytes":9000}
+        POST /v1/teams||{"name":"crew","display_name":"C","quota_bytes":9000}
+        dir=id POST /v1/folders||{"path":"/ada/d","parents":true}
+        file=id old=version_id PUT /v1/content/ada/d/a?modified_at=2026-01-01T00:00:00Z||0123456789
+        new=version_id PUT /v1/content/ada/d/a?executable=true|If-Match: *||9876543210
+        PUT /dav/ada/d/b|X-OC-Mtime: 1700000000.5|If-None-Match: *||b
+        gone=id PUT /v1/content/ada/e/a?parents=true||a
+        DELETE /v1/files/$gone
+        DELETE /dav/ada/e
+        link=id page=path POST /v1/files/$dir/links||{"role":"editor","title":"t",\#
+        "lifetime_seconds":900}
+        box=path POST /v1/files/$dir/links||{"role":"uploader"}
+        patch=id POST /v1/uploads||{"path":"/ada/p","size":10,"mime_type":"a/b","keep_both":true,\#
+        "base":{"file_id":"$file","version_id":"$new"},"modified_at":"2026-01-01T00:00:00Z"}
+        MKCOL /remote.php/dav/uploads/ada/u|Destination: /remote.php/dav/files/ada/u
+        PUT /remote.php/dav/uploads/ada/u/1|Destination: /remote.php/dav/files/ada/u\#
+        |OC-Total-Length: 1||u
+        PUT /box||<CreateBucketConfiguration><LocationConstraint>holdfast-1</LocationConstraint>\#
+        </CreateBucketConfiguration>
+        PUT /box?versioning||<VersioningConfiguration><Status>Enabled</Status>\#
+        </VersioningConfiguration>
+        PUT /box/a|x-amz-meta-mtime: 1.5|Cache-Control: max-age=5|Content-Type: text/plain\#
+        |x-amz-checksum-crc32: poTHxg==|If-None-Match: *||0123456789
+        PUT /box/b/c|x-amz-copy-source: box/a|x-amz-metadata-directive: REPLACE\#
+        |x-amz-copy-source-if-unmodified-since: Sun, 06 Nov 2094 08:49:37 GMT
+        parts=UploadId POST /box/m?uploads
+        PUT /box/m?uploadId=$parts&partNumber=1||a
+        """#)
+
+    static let others = [Self.files, Self.webDAV, Self.s3].flatMap(Self.lines)
+
+    private static let files = #"""
+        PATCH /v1/me||{"display_name":"A","email":"a@b.cd"}
+        PATCH /v1/users/ben||{"administrator":false,"disabled":false,"quota_bytes":8000}
+        PATCH /v1/policy||{"directory":true}
+        GET /v1/directory?q=b
+        PATCH /v1/teams/crew||{"display_name":"D"}
+        PUT /v1/teams/crew/members/ben||{"role":"editor"}
+        POST /v1/teams/crew/drives||{"name":"plans","quota_bytes":100}
+        PATCH /v1/drives/ben||{"quota_bytes":7000}
+        POST /v1/sessions||{"username":"ada","password":"correct horse","label":"l",\#
+        "scope":{"role":"viewer","folder":"$dir"}}
+        GET /v1/files?path=/ada/d&children=5&fields=id,name
+        children=next_cursor GET /v1/files/$dir/children?limit=1
+        GET /v1/files/$dir/children?limit=1&cursor=$children
+        tree=next_cursor GET /v1/tree/$dir?limit=1
+        GET /v1/tree/$dir?limit=1&cursor=$tree
+        since=cursor GET /v1/changes?folder=$dir&limit=1
+        GET /v1/changes?folder=$dir&since=$since&wait=0&limit=5&ancestors=true
+        trash=next_cursor GET /v1/trash?drive=ada&limit=1
+        GET /v1/trash?drive=ada&cursor=$trash
+        audit=next_cursor GET /v1/audit?drive=ada&limit=1
+        GET /v1/audit?drive=ada&cursor=$audit
+        GET /v1/search?q=a&folder=$dir&limit=1&after=2020-01-01T00:00:00Z
+        now=updated_at GET /v1/files/$file
+        GET /v1/files/$dir/rewind?to=$now&limit=1
+        GET /v1/files/$file/sums?version_id=$new&offset=0&piece_size=4096&length=4194304
+        GET /v1/content/ada/d/a?version_id=$old&download=true|Range: bytes=1-2,-3
+        GET /v1/archive/ada/d?format=zip|Range: bytes=10-200
+        POST /v1/fetch||{"files":[{"id":"$file","version_id":"$new","ranges":[[1,2]]}]}
+        POST /v1/download-urls||{"expires_in":60,"network":"10.0.0.0/8","files":[{"id":"$file"}]}
+        POST /v1/files/$file/copy||{"parent_id":"$dir","name":"c","replace":true}
+        PATCH /v1/files/$file||{"path":"/ada/d/a","parents":true}
+        POST /v1/batch||{"changes":[{"action":"create-folder","parent_id":"$dir","name":"f"},\#
+        {"action":"move","id":"$file","parent_id":"$dir","name":"a",\#
+        "if_at":{"parent_id":"$dir","name":"a"}},\#
+        {"action":"put","parent_id":"$dir","name":"g","size":0,\#
+        "modified_at":"2026-01-01T00:00:00Z"}]}
+        POST /v1/files/$dir/grants||{"username":"ben","role":"viewer",\#
+        "expires_at":"2030-01-01T00:00:00Z"}
+        GET $page/a|Range: bytes=0-1
+        PATCH /v1/files/$dir/links/$link||{"label":"l","lifetime_seconds":800,"max_downloads":900}
+        POST /v1/me/notifications/read||{"ids":[]}
+        PUT /v1/uploads/$patch/chunks/1||0123456789
+        POST /v1/uploads/$patch/complete||{"path":"/ada/q"}
+        POST /v1/trash/restore||{"drive":"ada","since":"2026-01-01T00:00:00Z",\#
+        "until":"2026-01-01T01:00:00Z"}
+        PUT $box?upload|Upload-Key: 0123456789abcdef0123456789abcdef||{"name":"n","size":5}
+        """#
+
+    private static let webDAV = #"""
+        PROPPATCH /dav/ada/d/b||<propertyupdate xmlns="DAV:"><set><prop><x xmlns="y">z</x>\#
+        <lastmodified>1700000000</lastmodified></prop></set><remove><prop><w/></prop></remove>\#
+        </propertyupdate>
+        PROPFIND /dav/ada/d|Depth: 1||<propfind xmlns="DAV:"><prop><getetag/><x xmlns="y"/></prop>\#
+        </propfind>
+        COPY /dav/ada/d/b|Destination: /dav/ada/h|Overwrite: T|Depth: 0|If: (Not <DAV:no-lock>)
+        LOCK /dav/ada/h|Timeout: Second-60||<lockinfo xmlns="DAV:"><lockscope><shared/></lockscope>\#
+        <locktype><write/></locktype><owner>o</owner></lockinfo>
+        SEARCH /remote.php/dav||<searchrequest xmlns="DAV:"><basicsearch><select><prop><getetag/>\#
+        </prop></select><from><scope><href>/files/ada</href></scope></from><where><gt><prop>\#
+        <getlastmodified/></prop><literal>1</literal></gt></where><limit><nresults>2</nresults>\#
+        </limit></basicsearch></searchrequest>
+        REPORT /remote.php/dav/files/ada||<filter-files><filter-rules><favorite>1</favorite>\#
+        </filter-rules></filter-files>
+        MOVE /remote.php/dav/uploads/ada/u/.file|Destination: /remote.php/dav/files/ada/u\#
+        |OC-Total-Length: 1|OC-Checksum: MD5:7b774effe4a349c6dd82ad4f4f21d34c
+        POST /remote.php/dav/bulk|Content-Type: multipart/related; boundary=b|User-Agent: mirall/3.1\#
+        ||--b\#r\#nContent-Length: 1\#r\#nX-File-Path: /i\#r\#nX-File-Mtime: 9\#r\#n\#r\#ni\#r\#n--b--
+        POST /ocs/v2.php/apps/files_sharing/api/v1/shares?format=json|OCS-APIRequest: true\#
+        ||{"path":"/d/b","shareType":3,"permissions":1,"expireDate":"2026-02-01"}
+        """#
+
+    private static let s3 = #"""
+        token=NextContinuationToken GET /box?list-type=2&max-keys=1&encoding-type=url
+        GET /box?list-type=2&continuation-token=$token&delimiter=/&prefix=b&start-after=a
+        GET /box?versions&key-marker=a&version-id-marker=null&max-keys=5
+        GET /box?uploads&key-marker=a&upload-id-marker=$parts&max-uploads=5
+        GET /box/m?uploadId=$parts&part-number-marker=0&max-parts=5
+        GET /box/a?partNumber=1&response-content-type=a/b|x-amz-checksum-mode: ENABLED
+        GET /box/a?attributes|x-amz-object-attributes: ETag,ObjectParts|x-amz-max-parts: 5
+        PUT /box/m?uploadId=$parts&partNumber=2|x-amz-copy-source: box/a\#
+        |x-amz-copy-source-range: bytes=1-2
+        POST /box/m?uploadId=$parts||<CompleteMultipartUpload><Part><PartNumber>1</PartNumber>\#
+        <ETag>"0cc175b9c0f1b6a831c399e269772661"</ETag></Part></CompleteMultipartUpload>
+        POST /box?delete||<Delete><Quiet>true</Quiet><Object><Key>z</Key>\#
+        <VersionId>null</VersionId></Object></Delete>
+        PUT /box?tagging||<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>
+        PUT /box?acl|x-amz-acl: private
+        POST /f/box/a?expires-in=60&starts-in=1&methods=PUT&network=10.0.0.0/8&body-limit=9
+        POST /f/box/?revoke=all
+        """#
+
+    private static func lines(_ text: String) -> [String] {
+        // As a `Character`, CRLF is not a newline.
+        text.split(separator: "\n").map { String($0) }
+    }
+}

@@ -1,0 +1,64 @@
+import CFuzzing
+import Primitives
+import SimulatedRuntime
+
+/// Finds valid inputs of binary formats without knowing them. It appends likely fields one at a
+/// time, keeps each one after which the parser asks for more, and backtracks when none fits.
+struct SampleSearch {
+    private static let maxSteps = 200_000
+    /// How many fields are tried in one place before backtracking.
+    private static let triesPerPlace = 100
+    private static let fields: [[UInt8]] = {
+        let numbers = [1, 2, 4, 8].flatMap { size in
+            ([0, 0, 0, 1, 1, 1, 2, 3] as [UInt8]).map { [$0] + repeatElement(0, count: size - 1) }
+        }
+        let raw = [12, 16, 20, 32].map { [UInt8](repeating: 97, count: $0) }
+        let texts = ["aaa", "a@b.cd", "a:1"].map { Array($0.utf8) }
+        return numbers + raw + (raw + texts).map { [UInt8($0.count), 0, 0, 0] + $0 }
+    }()
+
+    private var generator = SeededGenerator(seed: 1)
+
+    mutating func find(_ name: String, _ read: (inout ByteReader) throws(FormatError) -> [UInt8])
+        -> [UInt8]?
+    {
+        defer { holdfast_fuzz_end() }
+        var (bytes, starts, tries) = ([UInt8](), [Int](), 0)
+        for _ in 0..<Self.maxSteps {
+            let start = bytes.count
+            bytes += self.field()
+            var reader = ByteReader(bytes)
+            do throws(FormatError) {
+                holdfast_fuzz_begin(name, bytes, bytes.count, .max)
+                _ = try read(&reader)
+                return Array(bytes.prefix(reader.offset))
+            } catch {
+                if Self.asksForMore(error, after: bytes.count) {
+                    starts.append(start)
+                    tries = 0
+                    continue
+                }
+            }
+            bytes.removeSubrange(start...)
+            tries += 1
+            guard tries == Self.triesPerPlace else { continue }
+            let depth = min(starts.count, 1 + self.generator.below(1 << self.generator.below(6)))
+            bytes.removeSubrange((starts.suffix(depth).first ?? 0)...)
+            starts.removeLast(depth)
+            tries = 0
+        }
+        return nil
+    }
+
+    private mutating func field() -> [UInt8] {
+        let isTag = self.generator.below(8) == 0
+        if isTag { return [UInt8(self.generator.below(1 << self.generator.below(9)))] }
+        return Self.fields[self.generator.below(Self.fields.count)]
+    }
+
+    private static func asksForMore(_ error: FormatError, after count: Int) -> Bool {
+        // The count of an array is refused if fewer bytes remain.
+        if case .tooLarge(_, size: ...3, limit: 0) = error { return true }
+        return error == .truncated(offset: count)
+    }
+}
