@@ -278,8 +278,9 @@ let all: [Target] = [
         """
         Backup CFuzzing CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient Compression
         Consensus Cryptography Delta EdgeNode FileClient Formats HTTPSyntax HTTPTransport Health
-        IORuntime MetaNode NextcloudAPI Node ObjectAccess OrderedStorage PeerTransport Primitives
-        S3API Settings Signing SimulatedRuntime Simulation SyncPlan Telemetry WebDAV Wire Workloads
+        IORuntime MetaNode NextcloudAPI Node ObjectAccess OrderedStorage PeerTransport Placement
+        Primitives S3API Settings Signing SimulatedRuntime Simulation SyncPlan Telemetry WebDAV Wire
+        Workloads
         """),
     program(
         "Sources/Testing/holdfast-simulate",

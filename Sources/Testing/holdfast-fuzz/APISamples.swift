@@ -94,8 +94,8 @@ enum APISamples {
         PROPFIND /dav/ada/d|Depth: 1||<propfind xmlns="DAV:"><prop><getetag/><x xmlns="y"/></prop>\#
         </propfind>
         COPY /dav/ada/d/b|Destination: /dav/ada/h|Overwrite: T|Depth: 0|If: (Not <DAV:no-lock>)
-        LOCK /dav/ada/h|Timeout: Second-60||<lockinfo xmlns="DAV:"><lockscope><shared/></lockscope>\#
-        <locktype><write/></locktype><owner>o</owner></lockinfo>
+        LOCK /dav/ada/h|Timeout: Second-60||<lockinfo xmlns="DAV:"><lockscope><shared/>\#
+        </lockscope><locktype><write/></locktype><owner>o</owner></lockinfo>
         SEARCH /remote.php/dav||<searchrequest xmlns="DAV:"><basicsearch><select><prop><getetag/>\#
         </prop></select><from><scope><href>/files/ada</href></scope></from><where><gt><prop>\#
         <getlastmodified/></prop><literal>1</literal></gt></where><limit><nresults>2</nresults>\#
@@ -104,8 +104,9 @@ enum APISamples {
         </filter-rules></filter-files>
         MOVE /remote.php/dav/uploads/ada/u/.file|Destination: /remote.php/dav/files/ada/u\#
         |OC-Total-Length: 1|OC-Checksum: MD5:7b774effe4a349c6dd82ad4f4f21d34c
-        POST /remote.php/dav/bulk|Content-Type: multipart/related; boundary=b|User-Agent: mirall/3.1\#
-        ||--b\#r\#nContent-Length: 1\#r\#nX-File-Path: /i\#r\#nX-File-Mtime: 9\#r\#n\#r\#ni\#r\#n--b--
+        POST /remote.php/dav/bulk|Content-Type: multipart/related; boundary=b\#
+        |User-Agent: mirall/3.1||--b\#r\#nContent-Length: 1\#r\#n\#
+        X-File-Path: /i\#r\#nX-File-Mtime: 9\#r\#n\#r\#ni\#r\#n--b--
         POST /ocs/v2.php/apps/files_sharing/api/v1/shares?format=json|OCS-APIRequest: true\#
         ||{"path":"/d/b","shareType":3,"permissions":1,"expireDate":"2026-02-01"}
         """#
@@ -124,7 +125,8 @@ enum APISamples {
         <ETag>"0cc175b9c0f1b6a831c399e269772661"</ETag></Part></CompleteMultipartUpload>
         POST /box?delete||<Delete><Quiet>true</Quiet><Object><Key>z</Key>\#
         <VersionId>null</VersionId></Object></Delete>
-        PUT /box?tagging||<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>
+        PUT /box?tagging||<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet>\#
+        </Tagging>
         PUT /box?acl|x-amz-acl: private
         POST /f/box/a?expires-in=60&starts-in=1&methods=PUT&network=10.0.0.0/8&body-limit=9
         POST /f/box/?revoke=all

@@ -101,7 +101,7 @@ final class APISession: @unchecked Sendable {
         return Array(request.utf8)
     }
 
-    /// Returns `nil` if the request is not valid HTTP, which has other targets, or gets no response.
+    /// Returns `nil` if the request is not valid HTTP, or gets no response.
     private func send(_ input: [UInt8]) -> APIUser.Response? {
         let separator = input.firstRange(of: "||".utf8) ?? input.count..<input.count
         let body = Array(input[separator.upperBound...])

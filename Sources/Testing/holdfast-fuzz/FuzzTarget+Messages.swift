@@ -5,18 +5,19 @@ import Primitives
 import Wire
 
 extension FuzzTarget {
-    /// Former failures, and valid inputs that `SampleSearch` doesn't find.
-    private static let kept = [
+    /// Valid inputs that `SampleSearch` cannot guess.
+    private static let validSamples = [
+        "wire.Backup.BackupRecord": Self.zeros(16) + Self.prefixed(Self.ring.text) + Self.zeros(12),
+        "wire.Health.NodeReport.Link": Self.zeros(4) + Self.prefixed("up"),
+    ]
+
+    private static let formerFailures = [
         // An item that is not the root and has no name.
         "wire.Catalog.Item": [
             "01" + String(repeating: "09", count: 16) + "00" + Self.zeros(16)
                 + "03000000616161"
                 + Self.zeros(16) + "01" + Self.zeros(64)
         ],
-        "wire.Backup.BackupRecord": [
-            Self.zeros(16) + Self.prefixed(Self.ring.text) + Self.zeros(12)
-        ],
-        "wire.Health.NodeReport.Link": [Self.zeros(4) + Self.prefixed("up")],
         // 65,536 home sets of no replicas.
         "wire.Placement.Layout": ["01" + "0100000000000000" + "0010" + "00000000" + "00000100"],
     ]
@@ -75,11 +76,12 @@ extension FuzzTarget {
         _ recode: @escaping @Sendable (inout ByteReader) throws(FormatError) -> [UInt8]
     ) -> FuzzTarget {
         var search = SampleSearch()
+        let given = Self.validSamples[name].flatMap { Hex.decode($0) }
         // Padding supplies the fields that a mutation adds, but some formats refuse it.
         let found = [0, 192].compactMap { padding in
-            search.find(name, recode).map { $0 + repeatElement(0, count: padding) }
+            (given ?? search.find(name, recode)).map { $0 + repeatElement(0, count: padding) }
         }
-        let samples = found + Self.kept[name, default: []].compactMap { Hex.decode($0) }
+        let samples = found + Self.formerFailures[name, default: []].compactMap { Hex.decode($0) }
         return FuzzTarget(name: name, samples: samples) { bytes in
             var reader = ByteReader(bytes)
             guard let encoded = try? recode(&reader) else {

@@ -1,11 +1,15 @@
 import CFuzzing
+import Placement
 import Primitives
 import SimulatedRuntime
+import Wire
 
 /// Finds valid inputs of binary formats without knowing them. It appends likely fields one at a
 /// time, keeps each one after which the parser asks for more, and backtracks when none fits.
 struct SampleSearch {
     private static let maxSteps = 200_000
+    /// A longer input is probably inside a long array, so the search starts again.
+    private static let maxBytes = 512
     /// How many fields are tried in one place before backtracking.
     private static let triesPerPlace = 100
     private static let fields: [[UInt8]] = {
@@ -14,7 +18,12 @@ struct SampleSearch {
         }
         let raw = [12, 16, 20, 32].map { [UInt8](repeating: 97, count: $0) }
         let texts = ["aaa", "a@b.cd", "a:1"].map { Array($0.utf8) }
-        return numbers + raw + (raw + texts).map { [UInt8($0.count), 0, 0, 0] + $0 }
+        // A layout's fields depend on each other too much to be guessed.
+        let nodes = (1...3).map { NodeDescriptor(id: NodeID($0), zone: "z\($0)") }
+        let layout = sample(
+            try? LayoutBuilder.build(version: LayoutVersion(1), nodes: nodes, partitionBits: 2))
+        return numbers + [layout.encoded] + raw
+            + (raw + texts).map { [UInt8($0.count), 0, 0, 0] + $0 }
     }()
 
     private var generator = SeededGenerator(seed: 1)
@@ -25,6 +34,7 @@ struct SampleSearch {
         defer { holdfast_fuzz_end() }
         var (bytes, starts, tries) = ([UInt8](), [Int](), 0)
         for _ in 0..<Self.maxSteps {
+            if bytes.count > Self.maxBytes { (bytes, starts) = ([], []) }
             let start = bytes.count
             bytes += self.field()
             var reader = ByteReader(bytes)
@@ -51,8 +61,8 @@ struct SampleSearch {
     }
 
     private mutating func field() -> [UInt8] {
-        let isTag = self.generator.below(8) == 0
-        if isTag { return [UInt8(self.generator.below(1 << self.generator.below(9)))] }
+        let isTag = self.generator.below(4) == 0
+        if isTag { return [UInt8(self.generator.below(self.generator.below(2) == 0 ? 8 : 256))] }
         return Self.fields[self.generator.below(Self.fields.count)]
     }
 
