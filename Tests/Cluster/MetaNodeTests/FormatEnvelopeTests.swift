@@ -69,7 +69,7 @@ import Wire
         let items = [
             Self.heartbeat(0, heldByAll: 9),
             RaftEnvelope.Item(group: GroupID(1), message: Self.append, heldByAll: .zero),
-            Self.heartbeat(.max, heldByAll: .max),
+            Self.heartbeat(.max, heldByAll: ByteReader.counterLimit - 1),
         ]
         for count in 0...items.count {
             let clock = ClockStamp(

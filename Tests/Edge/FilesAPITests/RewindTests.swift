@@ -78,7 +78,7 @@ extension APIClient {
 
     @Test func `a rewind in a full history evicts no version that it needs`() throws {
         try APIClient.run { ada, ben in
-            try await ada.expect(200, "PATCH users/ben", ["quota_bytes": 100])
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 100])
             let paths = ["ben/docs/a", "ben/docs/b"]
             for path in paths { try await ben.create(path, "0123456789") }
             let (docs, time) = (try await ben.id("ben/docs"), try await ben.moment())
