@@ -47,7 +47,7 @@ package struct LinearizabilityChecker {
         var calledCount = 0
         /// The called operations that are yet to be linearized, latest return first.
         var open: [Int] = []
-        /// The same for unknown outcomes. Those with equal actions are interchangeable.
+        /// The open operations with unknown outcomes. Those with equal actions are interchangeable.
         var unknown: [(operation: Int, count: Int)] = []
     }
 

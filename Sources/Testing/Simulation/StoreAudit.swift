@@ -47,8 +47,8 @@ package struct StoreAudit: Sendable {
     /// Compares the reference counts with the manifests, in one running replica of each group.
     ///
     /// They must agree after every entry. Checking only at the end would miss most wrong counts,
-    /// since their objects are overwritten or the cluster's own audit corrects them. Call it between
-    /// calls of `Simulator.run`.
+    /// since their objects are overwritten or the cluster's own audit corrects them. Call it
+    /// between calls of `Simulator.run`.
     func miscounts() throws -> [String] {
         try NewCluster.groups().flatMap { group -> [String] in
             let states = self.cluster.machines.compactMap { self.state(of: group, on: $0) }

@@ -232,8 +232,6 @@ package enum CatalogKeys {
         }
     }
 
-    // Noncurrent versions.
-
     /// Returns the row prefix of all versions whose object keys begin with `prefix`.
     static func versions(of bucket: BucketName, prefix: [UInt8] = []) -> [UInt8] {
         Self.key(.version) {
@@ -279,8 +277,6 @@ package enum CatalogKeys {
         }
     }
 
-    // Links.
-
     static func revokedLinks(of bucket: BucketName) -> [UInt8] {
         Self.key(.revokedLink) { $0.write(bucketPrefix: bucket) }
     }
@@ -302,8 +298,6 @@ package enum CatalogKeys {
         try reader.finish()
         return link
     }
-
-    // Uploads.
 
     /// Returns the row prefix of a bucket's uploads, which are ordered by the time they were
     /// opened.
