@@ -16,7 +16,8 @@ import Workloads
 ///
 /// A request is written `METHOD TARGET|Name: value|Name: value||BODY`.
 ///
-/// `@unchecked Sendable`: only the fuzzer's thread uses it.
+/// `@unchecked Sendable`: a target's closure must be `@Sendable` and captures the session, but the
+/// fuzzer runs one input at a time, on one thread.
 final class APISession: @unchecked Sendable {
     /// Requests delete what the samples refer to, so the node is replaced after this many. The new
     /// one has the same IDs, because the simulation is deterministic.
