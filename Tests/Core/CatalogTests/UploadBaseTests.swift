@@ -174,6 +174,20 @@ import Wire
         #expect(try world.send(self.complete(upload, hash: 1)) == .driveRefused(.changed))
     }
 
+    @Test func `an upload that must create its file doesn't follow one that had its name`() throws {
+        let world = try DriveWorld()
+        let other = try world.change(world.put(path("a"))).item
+        var plan = FileUpload.Plan(sizeBytes: Self.blockBytes, chunkBytes: Self.blockBytes)
+        plan.precondition = .absent
+        let open = OpenFileUpload(plan, to: path("a"), in: world.drive, by: ada)
+        let upload = try self.upload(try world.send(open))
+        try self.send([1], of: upload, world)
+        #expect(try world.send(self.complete(upload, hash: 1)) == .driveRefused(.changed))
+        try world.change(world.move(path("a"), to: path("b")))
+        let created = try world.change(self.complete(upload, hash: 1)).item
+        #expect(created.name == other.name && created.number != other.number)
+    }
+
     @Test func `a resumed upload needs no more quota, and replaces what has the name now`() throws {
         let world = try DriveWorld(quotaBytes: Self.blockBytes + 3)
         let first = try self.upload(

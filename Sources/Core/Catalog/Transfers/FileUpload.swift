@@ -74,6 +74,10 @@ package struct FileUpload: Equatable, Sendable {
                 && !self.precondition.holds(for: item)
         }
 
+        /// Returns the file that the upload replaces and follows if it moves, given the item that
+        /// has its name. An upload that must create its file follows none.
+        func target(given item: Item?) -> Item? { self.precondition == .absent ? nil : item }
+
         /// Returns the same plan with another chunk size.
         func with(chunkBytes: UInt64) -> Plan {
             var plan = self

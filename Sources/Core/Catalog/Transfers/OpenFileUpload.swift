@@ -107,9 +107,10 @@ package struct OpenFileUpload: SubjectCommand {
         }
         let folders = try tree.createFolders(
             found.missing.dropLast(), in: found.folders, by: self.subject.user)
+        let target = self.plan.target(given: found.item)
         let upload = FileUpload(
             id: UploadID(rawValue: entry.version.rawValue), user: self.subject.user,
-            item: found.item?.number ?? tree.allocateNumber(), isNewItem: found.item == nil,
+            item: target?.number ?? tree.allocateNumber(), isNewItem: target == nil,
             folder: (folders.last ?? parent).number, deferredFolders: later, name: name,
             plan: self.plan, base: self.base, opened: entry.now)
         try entry.uploads.open(
@@ -141,9 +142,10 @@ package struct OpenFileUpload: SubjectCommand {
         upload.plan = self.plan.with(chunkBytes: known.plan.chunkBytes)
         upload.base = self.base
         // The precondition has just been checked against the file that has the name now.
-        if self.plan.details.contentHash != nil, found.item != nil || !known.isNewItem {
-            upload.item = found.item?.number ?? tree.allocateNumber()
-            upload.isNewItem = found.item == nil
+        let target = self.plan.target(given: found.item)
+        if self.plan.details.contentHash != nil, target != nil || !known.isNewItem {
+            upload.item = target?.number ?? tree.allocateNumber()
+            upload.isNewItem = target == nil
         }
         if upload != known {
             try tree.entry.uploads.set(upload, UploadName(bucket: self.drive, id: upload.id))
