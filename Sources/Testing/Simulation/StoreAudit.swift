@@ -51,9 +51,16 @@ package struct StoreAudit: Sendable {
     /// between calls of `Simulator.run`.
     func miscounts() throws -> [String] {
         try NewCluster.groups().flatMap { group -> [String] in
-            let states = self.cluster.machines.compactMap { self.state(of: group, on: $0) }
-            guard let state = states.first else { return [] }
-            return try Self.read(state.store.snapshot(), about: [])?.miscounts ?? []
+            for machine in self.cluster.machines {
+                guard let state = self.state(of: group, on: machine) else { continue }
+                do {
+                    return try Self.read(state.store.snapshot(), about: [])?.miscounts ?? []
+                } catch {
+                    // A pending crash point can fire during this very read.
+                    guard self.cluster.node(on: machine) == nil else { throw error }
+                }
+            }
+            return []
         }
     }
 
