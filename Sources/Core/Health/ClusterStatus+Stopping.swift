@@ -43,7 +43,7 @@ extension ClusterStatus {
 
     private func risksToChunks(_ remaining: [Member]) -> [String] {
         let repairs = self.repairs
-        guard let copies = self.copies, self.uncountedGroups.isEmpty, !repairs.isCounting,
+        guard let copies = self.copies, self.hasCountedCopies,
             !self.reports.contains(where: \.hasLostChunks)
         else {
             return ["the copies of chunks are still being counted"]

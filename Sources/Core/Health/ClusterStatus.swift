@@ -116,6 +116,9 @@ package struct ClusterStatus: Codable, Equatable, Sendable {
         self.groups.filter { $0.id != 0 && self.leaderReplica(of: $0)?.repairs == nil }.map(\.id)
     }
 
+    /// Whether `repairs` is complete. A new leader first has to count its group's missing copies.
+    package var hasCountedCopies: Bool { self.uncountedGroups.isEmpty && !self.repairs.isCounting }
+
     /// Returns the replica of a group's leader, if that responds.
     package func leaderReplica(of group: Group) -> NodeReport.Replica? {
         self.nodes.first { $0.id == group.leader && $0.isResponding }?.report?.replica(of: group.id)

@@ -41,6 +41,14 @@ struct StatusTableTests {
             ])
     }
 
+    @Test func `durability isn't promised until a new leader has counted the copies`() {
+        var status = self.status
+        status.nodes[0].report?.groups[1].repairs = nil
+        let lines = StatusTable(status).lines
+        #expect(lines.contains("copies: being counted"))
+        #expect(!lines.contains { $0.hasPrefix("durability") })
+    }
+
     @Test func `a silent node's figures show their age, and each problem says what to do`() {
         var status = self.status
         (status.nodes[1].state, status.nodes[1].staleSeconds) = (.down, 42)

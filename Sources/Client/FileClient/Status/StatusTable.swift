@@ -76,7 +76,7 @@ package struct StatusTable: Sendable {
         let voiding: [HealthCheck] = [
             .noQuorum, .dataLost, .nodeDown, .linkBroken, .copiesMissing, .replicaDamaged,
         ]
-        if let losses = status.toleratedLosses, !status.repairs.isCounting,
+        if let losses = status.toleratedLosses, status.hasCountedCopies,
             !status.problems.contains(where: { voiding.contains($0.check) })
         {
             let events = [

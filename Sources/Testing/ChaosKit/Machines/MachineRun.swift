@@ -109,8 +109,8 @@ package struct MachineRun: Sendable {
             try await self.cluster.checkAllRunning()
             guard let status = await self.cluster.status() else { return false }
             // No check fails while a new leader has yet to count its group's missing copies.
-            let isCounted = status.uncountedGroups.isEmpty && !status.repairs.isCounting
-            return isCounted && !status.isDegraded && status.reports.count(where: \.ready) == count
+            return status.hasCountedCopies && !status.isDegraded
+                && status.reports.count(where: \.ready) == count
                 && status.groups.allSatisfy { $0.voters.count == count }
         }
     }
