@@ -113,7 +113,7 @@ package final class FileClient: Sendable {
             let wanted = page.objects.filter {
                 filter.wants(CopyPlan.filteredName(of: $0.key, below: path))
             }
-            progress.found(files: wanted.count, bytes: wanted.reduce(0) { $0 + $1.sizeBytes })
+            progress.found(files: wanted.count, bytes: wanted.reduce(0) { $0 &+ $1.sizeBytes })
             if token == nil { progress.foundAll() }
             await self.inParallel(await choose(wanted), until: stop, transfer)
             if let failure = stop.error { throw failure }

@@ -90,7 +90,7 @@ extension Engine {
     }
 
     private func didTransfer(_ work: Work) {
-        self.status.transferredBytes += work.sizeBytes
+        self.status.transferredBytes &+= work.sizeBytes
         self.status.pendingBytes -= min(work.sizeBytes, self.status.pendingBytes)
         self.status.pendingItems = max(1, self.status.pendingItems - 1)
     }

@@ -114,7 +114,9 @@ extension Engine {
             guard let entry = self.trees[step.id], isCurrent(step),
                 Lane(step.operation, of: entry) == lane
             else { continue }
-            bytes += step.operation.sizeBytes(of: entry)
+            let sizeBytes = step.operation.sizeBytes(of: entry)
+            // The size comes from the server, so the sum stops at the maximum.
+            bytes += min(sizeBytes, .max - bytes)
             guard steps.isEmpty || bytes <= maxBytes else {
                 self.schedule.queues[lane]?.prepend(step)
                 break

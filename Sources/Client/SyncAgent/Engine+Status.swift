@@ -62,7 +62,7 @@ extension Engine {
             self.status.pendingItems += 1
             let changed = [entry.remote, entry.local].lazy.compactMap { $0?.content }
                 .first { $0 != entry.synced?.content }
-            self.status.pendingBytes += changed?.sizeBytes ?? 0
+            self.status.pendingBytes &+= changed?.sizeBytes ?? 0
             if entry.awaitsApproval { deleted.append(id) }
             if let problem = self.holds.problem(of: id) {
                 self.addProblem(self.path(of: id), problem)

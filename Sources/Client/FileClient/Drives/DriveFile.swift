@@ -40,9 +40,8 @@ package struct DriveFile: Equatable, Sendable {
         self.name = value["name"]?.text ?? ""
         self.isFolder = kind == "folder"
         self.sizeBytes = value["size"].flatMap(Self.size) ?? 0
-        self.fileCount =
-            self.isFolder ? value["files"].flatMap(Self.size).map { Int(clamping: $0) } ?? 0 : 1
-        self.folderCount = value["folders"].flatMap(Self.size).map { Int(clamping: $0) } ?? 0
+        self.fileCount = self.isFolder ? Self.count(value["files"]) : 1
+        self.folderCount = Self.count(value["folders"])
         self.owner = value["owner"]?.text ?? ""
         self.updated = value["updated_at"]?.text ?? ""
         self.isDeleted = value["status"]?.text == "deleted"
@@ -59,6 +58,11 @@ package struct DriveFile: Equatable, Sendable {
     /// Decodes a size, which is sent as a string if JavaScript can't represent it exactly.
     static func size(_ value: JSONValue) -> UInt64? {
         value.integer(as: UInt64.self) ?? value.text.flatMap { UInt64($0) }
+    }
+
+    /// Decodes a number of items, limited so that adding such numbers cannot overflow.
+    private static func count(_ value: JSONValue?) -> Int {
+        Int(UInt32(clamping: value.flatMap(Self.size) ?? 0))
     }
 
     var isEmptyFolder: Bool { self.isFolder && self.fileCount == 0 && self.folderCount == 0 }

@@ -159,7 +159,12 @@ extension DriveClient {
         guard let page = JSONValue(response.body), case .array(let values)? = page["files"],
             case let files = values.compactMap(DriveFile.init), files.count == values.count
         else { throw .malformedResponse(subject: subject) }
-        return (files, page["next_cursor"]?.text)
+        let next = page["next_cursor"]?.text
+        // An empty cursor would start the listing over.
+        guard next == nil || (next != cursor && next != "") else {
+            throw .malformedResponse(subject: subject)
+        }
+        return (files, next)
     }
 
     /// Returns the file or folder at a path, or `nil` if there is none.

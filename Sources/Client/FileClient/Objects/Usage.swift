@@ -44,7 +44,7 @@ package struct UsageCount: Sendable {
         let complete = self.close(downTo: common + 1)
         self.open += folders[common...].map { Usage(name: $0) }
         self.open[self.open.count - 1].objects += 1
-        self.open[self.open.count - 1].sizeBytes += sizeBytes
+        self.open[self.open.count - 1].sizeBytes &+= sizeBytes
         return complete
     }
 
@@ -57,7 +57,7 @@ package struct UsageCount: Sendable {
             complete.append(last)
             if !self.open.isEmpty {
                 self.open[self.open.count - 1].objects += last.objects
-                self.open[self.open.count - 1].sizeBytes += last.sizeBytes
+                self.open[self.open.count - 1].sizeBytes &+= last.sizeBytes
             }
         }
         return complete

@@ -19,7 +19,7 @@ extension FileClient {
             try await self.slots.holding { () async throws(FileClientError) in
                 try await self.copy(object, by: plan, removing: removing)
             }
-            progress.moved(Int(object.sizeBytes))
+            progress.moved(Int(clamping: object.sizeBytes))
             progress.finished()
         }
     }

@@ -43,7 +43,7 @@ package struct PartPlan: Equatable, Sendable {
     /// Returns the byte range of the part with this zero-based index.
     package func range(_ index: Int) -> Range<UInt64> {
         let start = UInt64(index) * self.partBytes
-        return start..<min(start + self.partBytes, self.sizeBytes)
+        return start..<start + min(self.partBytes, self.sizeBytes - start)
     }
 
     private static func count(_ sizeBytes: UInt64, _ partBytes: UInt64) -> UInt64 {

@@ -3,7 +3,7 @@ import Synchronization
 
 /// The progress of a transfer, which other tasks may read at any time.
 package final class TransferProgress: Sendable {
-    /// The progress of a transfer.
+    /// The progress of a transfer. Sums of sizes that a server states wrap instead of trapping.
     package struct Counts: Equatable, Sendable {
         /// The number of files found so far.
         package var files = 0
@@ -45,7 +45,7 @@ package final class TransferProgress: Sendable {
     func found(files: Int, bytes: UInt64) {
         self.state.withLock {
             $0.files += files
-            $0.bytes += bytes
+            $0.bytes &+= bytes
         }
     }
 
@@ -56,14 +56,14 @@ package final class TransferProgress: Sendable {
             $0.isTotalKnown = $0.searchesLeft <= 0
         }
     }
-    func moved(_ bytes: Int) { self.state.withLock { $0.bytesDone += UInt64(bytes) } }
-    func rolledBack(_ bytes: UInt64) { self.state.withLock { $0.bytesDone -= bytes } }
+    func moved(_ bytes: Int) { self.state.withLock { $0.bytesDone &+= UInt64(bytes) } }
+    func rolledBack(_ bytes: UInt64) { self.state.withLock { $0.bytesDone &-= bytes } }
 
     /// Removes an object from the totals, for example a folder marker or one deleted after listing.
     func excluded(bytes: UInt64) {
         self.state.withLock {
             $0.files -= 1
-            $0.bytes -= bytes
+            $0.bytes &-= bytes
         }
     }
 
@@ -89,7 +89,7 @@ package final class TransferProgress: Sendable {
     func ended(_ parts: PartCounts, isWhole: Bool, isResumable: Bool) {
         self.state.withLock {
             if !isWhole {
-                $0.bytesDone -= parts.movedBytes
+                $0.bytesDone &-= parts.movedBytes
                 $0.bytesKept -= parts.keptBytes
             }
             if !isResumable { $0.bytesResumable -= parts.resumableBytes }
@@ -101,7 +101,7 @@ package final class TransferProgress: Sendable {
     func failed(bytes: UInt64) {
         self.state.withLock {
             $0.filesFailed += 1
-            $0.bytesFailed += bytes
+            $0.bytesFailed &+= bytes
         }
     }
 }

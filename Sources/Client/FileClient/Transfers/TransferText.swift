@@ -33,7 +33,7 @@ package struct TransferText: Sendable {
         guard let first = self.samples.first, let last = self.samples.last else { return nil }
         let span = (last.at - first.at).wholeNanoseconds
         guard span > 0, last.bytes >= first.bytes else { return nil }
-        return UInt64(Double(last.bytes - first.bytes) / Double(span) * 1e9)
+        return UInt64(min(Double(last.bytes - first.bytes) / Double(span) * 1e9, Double(Int64.max)))
     }
 
     /// Returns a progress line for a log.
@@ -43,7 +43,7 @@ package struct TransferText: Sendable {
             "\(self.verb) \(counts.filesDone + counts.filesUnchanged)/\(counts.files)\(open) files"
         ]
         if counts.bytes > 0 {
-            let done = Self.size(counts.bytesDone + counts.bytesKept)
+            let done = Self.size(counts.bytesDone &+ counts.bytesKept)
             parts.append("\(done) of \(Self.size(counts.bytes))\(open)")
         }
         if counts.bytes > 0, let rate = self.bytesPerSecond {
@@ -59,9 +59,9 @@ package struct TransferText: Sendable {
     /// Returns a progress bar for a terminal of the given width.
     package func bar(_ counts: TransferProgress.Counts, columns: Int) -> String {
         // Each file counts as an extra kilobyte, so that empty files also advance the bar.
-        let whole = counts.bytes + UInt64(counts.files) * 1000
+        let whole = counts.bytes &+ UInt64(counts.files) * 1000
         let gone = UInt64(counts.filesDone + counts.filesUnchanged + counts.filesFailed) * 1000
-        let done = counts.bytesDone + counts.bytesKept + counts.bytesFailed + gone
+        let done = counts.bytesDone &+ counts.bytesKept &+ counts.bytesFailed &+ gone
         let share = whole == 0 ? 1 : min(1, Double(done) / Double(whole))
         return Self.bar(
             self.line(counts), share: counts.isTotalKnown ? share : nil, columns: columns)
@@ -103,7 +103,7 @@ package struct TransferText: Sendable {
     }
 
     private func bytesLeft(_ counts: TransferProgress.Counts) -> UInt64 {
-        let gone = counts.bytesDone + counts.bytesKept + counts.bytesFailed
+        let gone = counts.bytesDone &+ counts.bytesKept &+ counts.bytesFailed
         return counts.bytes > gone ? counts.bytes - gone : 0
     }
 

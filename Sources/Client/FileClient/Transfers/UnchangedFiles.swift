@@ -94,7 +94,7 @@ struct UnchangedFiles {
 }
 
 extension DriveClient {
-    struct HashedFile: Sendable {
+    package struct HashedFile: Sendable {
         let sizeBytes: UInt64
         /// See `DriveFile.contentHash`.
         let contentHash: String?
@@ -103,7 +103,9 @@ extension DriveClient {
 
     /// Returns a folder's files by folded name, or `nil` if the path is not a folder or the edge is
     /// too old to list it this way.
-    func hashes(inFolder path: String) async throws(FileClientError) -> [[UInt8]: HashedFile]? {
+    package func hashes(inFolder path: String) async throws(FileClientError) -> [[UInt8]:
+        HashedFile]?
+    {
         let fields = ("fields", "name,kind,size,content_hash,modified_at,updated_at")
         var files: [[UInt8]: HashedFile] = [:]
         var page: JSONValue?
@@ -116,6 +118,7 @@ extension DriveClient {
             page = folder?["children"]
         } catch .refused(let refusal, _) where refusal.isMissingFile { return [:] }
         guard let id = folder?["id"]?.text else { throw .malformedResponse(subject: path) }
+        var previous: String?
         while let known = page {
             guard case .array(let entries)? = known["files"] else { return nil }
             for entry in entries where entry["kind"]?.text != "folder" {
@@ -130,6 +133,8 @@ extension DriveClient {
                         stored: DriveFile.time(entry["updated_at"]?.text)))
             }
             guard let cursor = known["next_cursor"]?.text else { return files }
+            guard cursor != previous else { throw .malformedResponse(subject: path) }
+            previous = cursor
             page = JSONValue(
                 try await self.send(
                     .get, ["files", id, "children"],

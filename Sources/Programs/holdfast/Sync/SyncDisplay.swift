@@ -97,7 +97,7 @@ final class SyncDisplay: Sendable {
     }
 
     private static func statusLine(_ text: String, _ report: SyncReport) -> String {
-        let total = Double(report.transferredBytes + report.pendingBytes)
+        let total = Double(report.transferredBytes) + Double(report.pendingBytes)
         let hasProgress = report.state == .syncing && report.pendingBytes > 0
         // The error has been logged in full.
         let line = report.state == .error ? "not syncing; retrying" : TransferText.printable(text)
