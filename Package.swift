@@ -219,7 +219,7 @@ let all: [Target] = [
     module("Sources/Client/Settings", "FileClient IORuntime Primitives Telemetry"),
     module(
         "Sources/Client/SyncAgent",
-        "Cryptography FileClient IORuntime OrderedStorage Primitives SyncPlan"),
+        "Cryptography FileClient Formats IORuntime OrderedStorage Primitives SyncPlan"),
 
     module(
         "Sources/Programs/Export",
@@ -279,8 +279,8 @@ let all: [Target] = [
         Backup CFuzzing CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient Compression
         Consensus Cryptography Delta EdgeNode FileClient Formats HTTPSyntax HTTPTransport Health
         IORuntime MetaNode NextcloudAPI Node ObjectAccess OrderedStorage PeerTransport Placement
-        Primitives S3API Settings Signing SimulatedRuntime Simulation SyncPlan Telemetry WebDAV Wire
-        Workloads
+        Primitives S3API Settings Signing SimulatedRuntime Simulation SyncAgent SyncPlan Telemetry
+        WebDAV Wire Workloads
         """),
     program(
         "Sources/Testing/holdfast-simulate",

@@ -57,16 +57,6 @@ enum ListCommand {
         })
 }
 
-/// Formats `2026-01-31T12:00:00.000Z` as `2026-01-31 12:00:00`.
-enum ListTime {
-    static let columns = 19
-
-    static func text(_ time: String) -> String {
-        let shown = time.prefix(Self.columns).map { $0 == "T" ? " " : $0 }
-        return TransferText.printable(String(shown))
-    }
-}
-
 /// Writes listings to standard output. Each method returns false if the output is closed.
 struct ObjectList {
     let isJSON: Bool

@@ -4,12 +4,14 @@ import Catalog
 import ChunkProtocol
 import Cryptography
 import FileClient
+import Formats
 import IORuntime
 import Node
 import ObjectAccess
 import Primitives
 import Settings
 import SimulatedRuntime
+import SyncAgent
 import Wire
 
 extension FuzzTarget {
@@ -17,6 +19,13 @@ extension FuzzTarget {
     private static let key = sample(SymmetricKey(bytes: Array(1...32)))
     private static let nonce: [UInt8] = Array(1...12)
     static let ring = MasterKeyRing(MasterKey(Self.key))
+    private static let reportSample = """
+        {"folder":"/a","remote":"d","state":"syncing","verified":"2026-01-01T00:00:00Z","files":1,\
+        "folders":1,"sizeBytes":2,"pendingItems":1,"pendingBytes":1,"transferredBytes":1,\
+        "transfers":[{"path":"b","isUpload":true,"doneBytes":1,"sizeBytes":2}],\
+        "problems":[{"path":"c","code":"x","message":"y"}],"problemCount":2,"conflicts":["e"],\
+        "conflictCount":1,"heldDeletions":1,"isWatching":true}
+        """
 
     /// The parsers of files.
     static let storage: [FuzzTarget] = [
@@ -57,6 +66,15 @@ extension FuzzTarget {
         },
         Self("disk.settings", "# c\r\na = 1\nb=x y\n") {
             try SettingsFile($0, path: "", known: ["a", "b"])
+        },
+        Self(
+            "disk.synced-folder",
+            #"{"path":"/a/b","remotePath":"d","edges":["http://h"],"excludedPaths":["c"],"#
+                + #""maxUploadBytesPerSecond":8192,"isPaused":false}"#
+        ) { JSONValue($0)?.decode(as: SyncedFolder.self).map { ($0.id, SyncReport($0).text($0)) } },
+        Self("disk.sync-report", Self.reportSample) {
+            JSONValue($0)?.decode(as: SyncReport.self)?
+                .text(SyncedFolder(path: "/a", remotePath: "d"))
         },
         .text("disk.media-types", "text/plain txt text # c\n") { MediaTypes(parsing: $0) },
     ]

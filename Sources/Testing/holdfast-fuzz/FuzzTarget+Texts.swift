@@ -19,6 +19,18 @@ extension FuzzTarget {
     private static let linkSample: [UInt8] =
         Array(repeating: 1, count: 15) + [5, 0, 0, 0] + Array("abcd/".utf8)
         + Array(repeating: 0, count: 35)
+    private static let statusSample = """
+        {"node":1,"copies":3,"toleratedLosses":1,"problems":[],\
+        "backup":{"ageSeconds":1,"maxAgeSeconds":2},\
+        "groups":[{"id":1,"voters":[1],"leader":1,"hasQuorum":true}],\
+        "caches":[{"node":1,"zone":"z","role":"cache","isUp":true,"hitPercent":5,"memoryBytes":1,\
+        "diskBytes":1,"originBytes":1,"diskUsedBytes":1,"diskLimitBytes":2}],\
+        "nodes":[{"id":1,"zone":"z","address":"a","roles":["meta"],"isDraining":false,"state":"up",\
+        "report":{"node":1,"version":"1","ready":true,"links":[],"certificates":[],\
+        "isBackupFailing":false,"lacksMasterKey":false,"hasLostChunks":false,\
+        "groups":[{"group":1,"term":1,"voters":[1],"isReconfiguring":false,"applied":1,"commit":2,\
+        "isRecovering":false,"isFenced":false,"differsFrom":[]}]}}]}
+        """
 
     /// The parsers of documents, header values and names.
     static let texts: [FuzzTarget] = [
@@ -63,10 +75,9 @@ extension FuzzTarget {
                 + "</Size><LastModified>2026-01-31T12:00:00.000Z</LastModified><ETag>x</ETag>"
                 + "</Contents></ListBucketResult>"
         ) { ListingPage(try XMLElement.read($0)) },
-        Self(
-            "document.status",
-            #"{"node":1,"nodes":[],"groups":[],"caches":[],"problems":[],"copies":3}"#
-        ) { JSONValue($0)?.decode(as: ClusterStatus.self) },
+        Self("document.status", Self.statusSample) {
+            JSONValue($0)?.decode(as: ClusterStatus.self).map { StatusTable($0).lines }
+        },
         Self("document.ignore-rules", "*.tmp\n/a/**/b?/\n![a-c]x\n# c\n") {
             IgnoreRules($0).matches(Array("a/aaaaaaaaaaaaaaaa/b/c.tmp".utf8), isFolder: false)
         },

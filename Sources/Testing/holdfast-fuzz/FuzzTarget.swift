@@ -16,7 +16,7 @@ struct FuzzTarget {
     static let bytesPerInputByte = 1024
 
     static var all: [FuzzTarget] {
-        Self.messages + Self.protocols + Self.texts + Self.storage + Self.stores
+        Self.messages + Self.protocols + Self.texts + Self.storage + Self.stores + Self.responses
             + [APISession.target()]
     }
 

@@ -1,5 +1,6 @@
 import IORuntime
 import Primitives
+import SyncAgent
 import SyncPlan
 
 /// A conflict copy in a local folder. Resolving a conflict is an ordinary local change, which the

@@ -2,6 +2,7 @@ import FileClient
 import IORuntime
 import Primitives
 import Settings
+import SyncAgent
 
 // Finding, adding and configuring the folders that the arguments name.
 extension SyncCommand {

@@ -2,6 +2,7 @@ import FileClient
 import IORuntime
 import Primitives
 import Settings
+import SyncAgent
 
 /// `holdfast sync`: keeps local folders in sync with drives.
 ///

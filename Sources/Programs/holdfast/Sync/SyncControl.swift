@@ -1,6 +1,7 @@
 import Formats
 import IORuntime
 import Primitives
+import SyncAgent
 
 /// The control socket of the process that syncs a folder. Each connection carries one request, and
 /// one `SyncReport` in response.

@@ -2,6 +2,7 @@ import Formats
 import IORuntime
 import Primitives
 import Settings
+import SyncAgent
 
 /// The list of synced folders, in `$XDG_STATE_HOME/holdfast/sync`.
 ///

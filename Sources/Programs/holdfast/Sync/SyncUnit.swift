@@ -1,6 +1,7 @@
 import IORuntime
 import Primitives
 import Settings
+import SyncAgent
 
 /// The systemd user service that keeps a folder in sync.
 struct SyncUnit {

@@ -6,7 +6,7 @@ import Simulation
 import Telemetry
 
 /// The result of a `SyncRun`.
-package struct SyncReport: Sendable {
+package struct SyncRunReport: Sendable {
     /// The failed checks; empty if the run passed.
     package let violations: [String]
     package let editCount: Int
@@ -49,7 +49,7 @@ package final class SyncRun: @unchecked Sendable {
     package func follow(_ line: @escaping (String) -> Void) { self.simulator.trace.echo = line }
 
     /// Runs the simulation and its checks, and discards the simulator.
-    package func run() -> SyncReport {
+    package func run() -> SyncRunReport {
         self.cluster.start()
         self.simulator.spawn(
             "scenario", on: self.cluster.clientMachine.environment.simulatedLoops[0]
@@ -63,7 +63,7 @@ package final class SyncRun: @unchecked Sendable {
         if outcome.blockingCallsOnLoops > 0 {
             self.model.fail("\(outcome.blockingCallsOnLoops) calls blocked a loop")
         }
-        let report = SyncReport(
+        let report = SyncRunReport(
             violations: self.model.violations, editCount: self.model.editCount,
             line: "seed \(self.simulator.seed): \(self.model.violations.isEmpty ? "ok" : "FAILED")"
                 + " devices=\(self.devices.count) nodes=\(self.scenario.nodeCount)"

@@ -1,55 +1,54 @@
 import FileClient
 import Formats
 import Primitives
-import SyncAgent
 
 /// The status of a synced folder, as `sync status --json` prints it.
-struct SyncReport: Codable, Equatable, Sendable {
-    enum State: String, Codable {
+package struct SyncReport: Codable, Equatable, Sendable {
+    package enum State: String, Codable, Sendable {
         case scanning, syncing, incomplete, error, paused
         case upToDate = "up-to-date"
         case notRunning = "not-running"
 
-        var isBusy: Bool { self == .scanning || self == .syncing }
+        package var isBusy: Bool { self == .scanning || self == .syncing }
     }
 
-    struct Transfer: Codable, Equatable {
+    package struct Transfer: Codable, Equatable, Sendable {
         let path: String
         let isUpload: Bool
         let doneBytes: UInt64
         let sizeBytes: UInt64
     }
 
-    struct Problem: Codable, Equatable {
+    package struct Problem: Codable, Equatable, Sendable {
         let path: String
         let code: String
         let message: String
 
-        var text: String { "not synced: \(self.path): \(self.message)" }
+        package var text: String { "not synced: \(self.path): \(self.message)" }
     }
 
-    let folder: String
-    let remote: String
-    var state: State
+    package let folder: String
+    package let remote: String
+    package var state: State
     /// Why nothing can be synced, in the state `error`.
-    var error: String?
+    package var error: String?
     /// Since when both sides are known to be equal, or else when they last were.
-    var verified: String?
-    let files: UInt64
-    let folders: UInt64
-    let sizeBytes: UInt64
-    let pendingItems: Int
-    let pendingBytes: UInt64
-    let transferredBytes: UInt64
-    var transfers: [Transfer]
-    let problems: [Problem]
-    let problemCount: Int
-    let conflicts: [String]
-    let conflictCount: Int
-    let heldDeletions: Int
-    var isWatching: Bool
+    package var verified: String?
+    package let files: UInt64
+    package let folders: UInt64
+    package let sizeBytes: UInt64
+    package let pendingItems: Int
+    package let pendingBytes: UInt64
+    package let transferredBytes: UInt64
+    package var transfers: [Transfer]
+    package let problems: [Problem]
+    package let problemCount: Int
+    package let conflicts: [String]
+    package let conflictCount: Int
+    package let heldDeletions: Int
+    package var isWatching: Bool
 
-    init(_ folder: SyncedFolder, _ status: SyncStatus = SyncStatus()) {
+    package init(_ folder: SyncedFolder, _ status: SyncStatus = SyncStatus()) {
         self.folder = folder.path
         self.remote = folder.remotePath
         switch status.state {
@@ -65,9 +64,9 @@ struct SyncReport: Codable, Equatable, Sendable {
         self.sizeBytes = status.bytes
         self.pendingItems = status.pendingItems
         let partialBytes = min(
-            status.pendingBytes, status.transfers.reduce(0) { $0 + $1.doneBytes })
+            status.pendingBytes, status.transfers.reduce(0) { $0 &+ $1.doneBytes })
         self.pendingBytes = status.pendingBytes - partialBytes
-        self.transferredBytes = status.transferredBytes + partialBytes
+        self.transferredBytes = status.transferredBytes &+ partialBytes
         self.transfers = status.transfers.map {
             Transfer(
                 path: $0.path, isUpload: $0.isUpload, doneBytes: $0.doneBytes,
@@ -84,7 +83,7 @@ struct SyncReport: Codable, Equatable, Sendable {
     }
 
     /// Returns what remains true of this report while no agent runs.
-    func withoutAgent(isPaused: Bool) -> SyncReport {
+    package func withoutAgent(isPaused: Bool) -> SyncReport {
         var report = self
         report.state = isPaused ? .paused : .notRunning
         report.error = nil
@@ -94,13 +93,13 @@ struct SyncReport: Codable, Equatable, Sendable {
     }
 
     /// The state in one line.
-    var headline: String {
+    package var headline: String {
         switch self.state {
         case .scanning: return "scanning"
         case .syncing:
             let count = TransferText.counted(self.pendingItems, "change")
             let done = TransferText.size(self.transferredBytes)
-            let total = self.transferredBytes + self.pendingBytes
+            let total = self.transferredBytes &+ self.pendingBytes
             return "syncing" + (self.pendingItems > 0 ? ": \(count) left" : "")
                 + (self.pendingBytes > 0 ? ", \(done) of \(TransferText.size(total))" : "")
         case .upToDate:
@@ -122,7 +121,7 @@ struct SyncReport: Codable, Equatable, Sendable {
     }
 
     /// What needs the user's attention, one line each.
-    var warnings: [String] {
+    package var warnings: [String] {
         var lines = self.problems.map(\.text)
         if self.heldDeletions > 0 {
             lines.append(
@@ -138,7 +137,7 @@ struct SyncReport: Codable, Equatable, Sendable {
     }
 
     /// Returns the folder's paragraph in `sync status`.
-    func text(_ folder: SyncedFolder) -> String {
+    package func text(_ folder: SyncedFolder) -> String {
         var lines = [self.headline]
         if let time = self.verified.map(ListTime.text) {
             let isCurrent = self.state == .upToDate

@@ -1,0 +1,43 @@
+import Cryptography
+import Primitives
+
+/// The settings of a folder that this device syncs.
+package struct SyncedFolder: Codable, Equatable, Sendable {
+    /// The local folder's absolute path, without symbolic links.
+    package let path: String
+    package let remotePath: String
+    /// The edges with which the folder was set up. They keep it from being uploaded to another
+    /// server that the user signs in to later.
+    package var edges: [String] = []
+    /// The relative paths that stay only on the server, sorted.
+    package var excludedPaths: [String] = []
+    package var maxUploadBytesPerSecond: UInt64?
+    package var maxDownloadBytesPerSecond: UInt64?
+    package var isPaused = false
+
+    private static let maxNameBytes = 32
+
+    package init(path: String, remotePath: String) {
+        self.path = path
+        self.remotePath = remotePath
+    }
+
+    /// A unique name for the folder's files and its service, such as `Documents-5f3a09c1`.
+    package var id: String {
+        let name = (self.path.splitBytes(separator: "/").last ?? "").filter {
+            $0.isASCII && ($0.isLetter || $0.isNumber)
+        }
+        let hash = Hex.encode(SHA256.hash(Array(self.path.utf8))).prefix(8)
+        return "\(name.prefix(Self.maxNameBytes))-\(hash)"
+    }
+
+    /// The directory in which the agent keeps its state. Without it, the folder isn't mounted.
+    package var statePath: String { self.path + "/.holdfast" }
+
+    /// Returns whether an absolute path is this folder or inside it.
+    package func contains(_ path: String) -> Bool { Self.isPath(path, within: self.path) }
+
+    package static func isPath(_ path: String, within folder: String) -> Bool {
+        (path + "/").hasBytePrefix(folder.withoutTrailingSlash + "/")
+    }
+}

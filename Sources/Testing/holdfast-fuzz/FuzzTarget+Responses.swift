@@ -1,0 +1,162 @@
+import FileClient
+import Primitives
+
+extension FuzzTarget {
+    private static let content = Array("a".utf8)
+    private static let hashes = BlockHashes(bytes: Self.content)
+    private static let time = #""2026-01-01T00:00:00.000Z""#
+    private static let file = """
+        {"id":"d:2","parent_id":"d:1","path":"d/a","name":"a","kind":"file","size":1,"change":3,\
+        "version_id":"v","content_hash":"\(Hex.encode(Self.hashes.contentHash))","role":"editor",\
+        "updated_at":\(Self.time),"modified_at":\(Self.time),"deleted_at":\(Self.time),\
+        "deleted_by":"ada"}
+        """
+    private static let folder = """
+        {"id":"d:1","path":"d","name":"d","kind":"folder","size":"1","files":1,"folders":0,\
+        "change":3,"updated_at":\(Self.time)}
+        """
+    private static let page = """
+        {"files":[\(Self.file)],"interrupted":["d:4"],"indexing":[],"unavailable":["e"],\
+        "digest":"00ff","folder":{"change":3},"next_cursor":null}
+        """
+    private static let feed = """
+        {"life":"l","cursor":"c","time":\(Self.time),"folder":\(Self.folder),"reset":false,\
+        "changes":[{"file":\(Self.file)},{"kind":"left","id":"d:5"}],"has_more":false}
+        """
+    private static let problem = #"{"type":"/errors/no-such-file","status":404,"detail":"x"}"#
+    private static let drives = #"{"drives":[{"name":"ada"},{"name":"d","role":"editor"}]}"#
+    private static let versions = #"{"versions":[{"version_id":"w","size":1,"content_hash":"00"}]}"#
+    private static let path: RemotePath = {
+        var path = RemotePath(bucket: "d", key: "a")
+        path.home = .sharedDrive
+        return path
+    }()
+
+    /// The client's parsers of JSON responses.
+    static let responses = Self.accountResponses + Self.fileResponses + Self.syncResponses
+
+    private static let accountResponses: [FuzzTarget] = [
+        ScriptedEdge.target("sign-in", #"{"token":"t","user":{"username":"ada"}}"#) {
+            try await SignIn.session(
+                for: "ada", password: "p", label: "l", at: [ScriptedEdge.address], $0.environment,
+                loop: $0.loop, security: nil)
+        },
+        ScriptedEdge.target(
+            "account", #"{"username":"ada","drive":{"file_bytes":1,"upload_bytes":"2"}}"#
+        ) { try await Account($0.drives) },
+        ScriptedEdge.target(
+            "teams", #"{"teams":[{"name":"t","members":[{"username":"ada","role":"editor"}]}]}"#
+        ) { try await $0.drives.teams() },
+        ScriptedEdge.target(
+            "shares", Self.drives, #"{"shares":[{"file":\#(Self.file),"state":"accepted"}]}"#
+        ) { try await $0.drives.sharedItems() },
+        ScriptedEdge.target(
+            "grants", #"{"grants":[{"username":"ada","role":"editor","through":\#(Self.file)}]}"#
+        ) { try await $0.drives.sharedByMe() },
+        ScriptedEdge.target(
+            "audit",
+            #"{"entries":[{"time":"t","action":"a","username":"u","count":2,"details":{"a":"b"}}]}"#
+        ) { try await $0.drives.audit(of: nil) { _ in true } },
+        ScriptedEdge.target("signed-link", #"{"path":"/f/d/a","expires":\#(Self.time)}"#) {
+            try await $0.client.links.create(LinkTerms(Self.path, expiresInSeconds: 1))
+        },
+    ]
+
+    private static let fileResponses: [FuzzTarget] = [
+        ScriptedEdge.target("problem", "404 " + Self.problem) {
+            try await $0.drives.file(at: Self.path)
+        },
+        ScriptedEdge.target("listing", Self.folder, Self.page) {
+            try await $0.client.objects.usage(of: Self.path.with(key: ""), depth: 1) { _ in true }
+        },
+        ScriptedEdge.target("hashes", #"{"id":"d:1","children":\#(Self.page)}"#) {
+            try await $0.drives.hashes(inFolder: "d")
+        },
+        ScriptedEdge.target("search", Self.page) {
+            try await DriveSearch($0.drives, query: []).run { _ in true }
+        },
+        ScriptedEdge.target("trash", Self.page, Self.file) {
+            try await $0.drives.restore($0.drives.deleted("d/a"), name: nil)
+        },
+        ScriptedEdge.target("remove", Self.folder, "{}") {
+            try await $0.client.removeFolder(Self.path, progress: TransferProgress()) { _ in }
+        },
+        ScriptedEdge.target("versions", Self.file, Self.versions) {
+            try await $0.drives.versions(of: $0.drives.existing("d/a"))
+        },
+        ScriptedEdge.target(
+            "locks", Self.file,
+            #"{"locks":[{"id":"k","file_id":"d:2","locked_by":"ada","expires_at":"t"}]}"#
+        ) { try await $0.drives.locks(of: $0.drives.existing("d/a")) },
+        ScriptedEdge.target(
+            "links", Self.file, #"{"links":[{"id":"k","downloads":1,"max_downloads":2}]}"#,
+            #"{"path":"/s/k"}"#
+        ) { try await $0.drives.url(ofLink: "k", to: $0.drives.existing("d/a")) },
+        ScriptedEdge.target(
+            "rewind", Self.folder, #"{"activity":[{"first_at":"t","changes":2}]}"#,
+            #"{"changes":[{"action":"move","path":"a","past_path":"b"}],"total":1}"#,
+            #"202 {"undo_to":"t","id":"j","status":"running"}"#, #"{"id":"j","status":"finished"}"#
+        ) {
+            let rewind = RewindClient(try await $0.drives.existing("d"), $0.drives)
+            _ = try await rewind.activity()
+            _ = try await rewind.preview(to: "t")
+            return try await rewind.rewind(to: "t") { _ in }
+        },
+        ScriptedEdge.target("put", Self.file) {
+            try await $0.client.objects.put(bytes: Self.content, as: Self.path)
+        },
+    ]
+
+    private static let syncResponses: [FuzzTarget] = [
+        ScriptedEdge.target(
+            "mount", #"{"mounts":[{"name":"d (ada)","id":"d:1"}]}"#, Self.folder, Self.feed
+        ) { try await RemoteFolder.open("d (ada)", createsMissing: false, client: $0.client) },
+        ScriptedEdge.target(
+            "revocation", "404 " + Self.problem,
+            #"{"revoked":["d:3"],"mounts":[{"id":"e:1"}],"hidden":["f:1"],"own_drive":"g"}"#
+        ) { try await $0.folder.isRevoked() },
+        ScriptedEdge.target("fence", #"{"token":"t"}"#) { try await $0.folder.fence(writer: 1) },
+        ScriptedEdge.target("changes", Self.feed) {
+            try await $0.folder.changes(since: "b") { _ in false }
+        },
+        ScriptedEdge.target("poll", Self.feed) {
+            await RemoteWatcher($0.folder).wait(after: 2, isActive: false)
+        },
+        ScriptedEdge.target("tree", Self.feed, Self.page) {
+            try await $0.folder.items(below: 1) { _ in }
+        },
+        ScriptedEdge.target("digest", Self.page) { try await $0.folder.digest() },
+        ScriptedEdge.target("content-hashes", Self.file, Self.versions) {
+            try await $0.folder.contentHashes(ofVersionsOf: 2)
+        },
+        ScriptedEdge.target(
+            "batch", #"{"results":[{"file":\#(Self.file)},{"problem":\#(Self.problem)}]}"#
+        ) { try await $0.folder.apply([2, 3].map { .setExecutable($0, version: "v", true) }) },
+        ScriptedEdge.target(
+            "fetch", Self.drives, #"{"files":[{"url":"http://h/f/a","size":1}]}"#,
+            "{\"length\":1}\na"
+        ) {
+            // The first response names the cache node.
+            _ = try await $0.drives.names()
+            return try await $0.folder.fetch([(2, "v", 64 << 10)])
+        },
+        ScriptedEdge.target(
+            "upload", #"{"id":"u","chunk_size":4194304,"missing":[[1,1]]}"#, #"{"file":null}"#,
+            Self.file
+        ) { user in
+            try await user.withFile(Self.content) {
+                try await user.folder.upload(
+                    $0, Self.hashes, FileAttributes(modifiedNanoseconds: 0),
+                    to: .new(RemotePlace(parent: 1, name: "a")))
+            }
+        },
+        ScriptedEdge.target(
+            "download", #"{"size":1,"blocks":"\#(Base64.encode(Self.hashes.blocks[0]))"}"#,
+            #"{"files":[{"problem":\#(Self.problem)}]}"#, "{\"length\":1}\na"
+        ) { user in
+            try await user.withFile([]) {
+                try await user.folder.download(2, version: "v", into: $0, base: nil)
+            }
+        },
+    ]
+}
