@@ -286,7 +286,7 @@ let all: [Target] = [
         "Sources/Testing/holdfast-simulate",
         "IORuntime Primitives RaftSimulation Settings SimulatedRuntime Simulation Workloads"),
 
-    module("Tests/Support/CatalogNames", "Catalog Placement Primitives"),
+    module("Tests/Support/CatalogNames", "Catalog OrderedStorage Placement Primitives"),
     module(
         "Tests/Support/SimulatedAPI",
         """

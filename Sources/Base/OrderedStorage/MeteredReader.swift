@@ -7,6 +7,7 @@ import Synchronization
 package final class MeteredReader: OrderedReader {
     private let base: any OrderedReader
     private let remaining = Atomic<Int>(.max)
+    private let failed = Atomic<Bool>(false)
 
     /// Creates a reader with an unlimited budget.
     package init(over base: any OrderedReader) { self.base = base }
@@ -16,6 +17,9 @@ package final class MeteredReader: OrderedReader {
         get { self.remaining.load(ordering: .relaxed) }
         set { self.remaining.store(newValue, ordering: .relaxed) }
     }
+
+    /// Whether the base has thrown. If not, a caller's error came from interpreting a row.
+    package var hasBaseFailed: Bool { self.failed.load(ordering: .relaxed) }
 
     /// Counts one row. Callers use this for rows that they read from a cache of their own.
     ///
@@ -27,7 +31,14 @@ package final class MeteredReader: OrderedReader {
 
     package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.countRow()
-        return try self.base.get(family, key)
+        do throws(StoreError) { return try self.base.get(family, key) } catch {
+            throw self.noting(error)
+        }
+    }
+
+    private func noting(_ error: StoreError) -> StoreError {
+        self.failed.store(true, ordering: .relaxed)
+        return error
     }
 
     package func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
@@ -45,7 +56,9 @@ package final class MeteredReader: OrderedReader {
 
         func next() throws(StoreError) -> KeyValue? {
             try self.meter.countRow()
-            return try self.base.next()
+            do throws(StoreError) { return try self.base.next() } catch {
+                throw self.meter.noting(error)
+            }
         }
 
         func seek(_ key: [UInt8]) { self.base.seek(key) }

@@ -3,8 +3,8 @@ import Synchronization
 /// A reader that shows a base reader with uncommitted writes applied, so that each command in a
 /// batch sees the effects of the earlier ones.
 ///
-/// The base must not change while the overlay is in use. In production it is a group's state, which
-/// has a single writer. A cursor sees the writes that were pending when it was created.
+/// While the overlay is in use, the base may change only where the pending writes hide it. A cursor
+/// sees the writes that were pending when it was created.
 package final class OverlayReader: OrderedReader {
     private let base: any OrderedReader
     private let state: Mutex<State>
@@ -22,6 +22,9 @@ package final class OverlayReader: OrderedReader {
 
     /// All appended changes in order, ready to be written to the base.
     package var pending: WriteBatch { self.state.withLock { $0.batch } }
+
+    /// The size of the pending changes.
+    package var sizeBytes: Int { self.state.withLock { $0.batch.sizeBytes } }
 
     /// Adds the changes of `batch` after the pending ones.
     package func append(_ batch: WriteBatch) {

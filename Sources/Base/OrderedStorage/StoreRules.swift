@@ -53,7 +53,8 @@ extension WriteBatch.Change {
         }
     }
 
-    fileprivate var longestKeyBytes: Int {
+    /// The size of the key, or of the longer bound of a range.
+    package var longestKeyBytes: Int {
         switch self {
         case .put(_, let key, _), .delete(_, let key): key.count
         case .deleteRange(_, let range): max(range.start.count, range.end?.count ?? 0)

@@ -38,3 +38,12 @@ package enum PlantedBug: UInt32, CaseIterable, Sendable {
     /// Whether the bug is switched on. Always `false` outside the simulator.
     package var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }
 }
+
+/// A bug that the simulator can plant in `CopyObject`, to show that it can't stop a group.
+package enum CommandBug: UInt32, CaseIterable, Sendable {
+    case crash = 2000
+    case endlessLoop, invalidRow, longKey, hugeEntry, failure
+
+    /// Whether the bug is switched on. Always `false` outside the simulator.
+    package var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }
+}

@@ -1,7 +1,7 @@
 internal import CHooks
 
 /// A correct but rarely taken path, which the simulator forces at random, like FoundationDB's
-/// BUGGIFY. The catalog has none, because all replicas must apply an entry in the same way.
+/// BUGGIFY. The catalog has none, because a rollback must replay commands in the same way.
 package enum RarePath: UInt32, CaseIterable, Sendable {
     case proposalOverloaded, readOverloaded, appendDropped, singleEntryAppend
     case shortElectionTimeout, leaderStepsDown

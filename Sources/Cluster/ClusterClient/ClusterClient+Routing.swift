@@ -35,6 +35,8 @@ extension ClusterClient {
         onError: (CallError) -> Void = { _ in }
     ) async throws(ClusterError) -> Value {
         var (attempts, timeouts) = (0, 0)
+        var lostLeader: NodeID?
+        defer { if lostLeader != nil { self.state.withLock { _ = $0.resending.remove(group) } } }
         while true {
             let request = try await makeRequest(timeouts)
             let now = self.environment.now
@@ -60,6 +62,13 @@ extension ClusterClient {
                 self.state.withLock { $0.routes.failed(route, for: group) }
                 if case .cancelled = error { throw .unavailable("the request was cancelled") }
                 if case .tooLarge = error { throw .malformed("\(error)") }
+                if Self.mayHaveCrashed(route, request, error, after: lostLeader) {
+                    guard lostLeader == nil else {
+                        throw .unavailable("two leaders were lost while they held the command")
+                    }
+                    try await self.beginResending(to: group, before: deadline)
+                    lostLeader = route.node
+                }
                 try await self.pause(before: deadline)
                 continue
             }
@@ -82,6 +91,29 @@ extension ClusterClient {
                 // Follow a hint at once. Without one, an election may be in progress.
                 if !isRedirect || attempts % 4 == 0 { try await self.pause(before: deadline) }
             }
+        }
+    }
+
+    /// Returns whether a command may have crashed the node that it was sent to. Such a command is
+    /// resent only once, so that it can't stop one leader after another.
+    private static func mayHaveCrashed(
+        _ route: GroupRoutes.Route, _ request: PeerRequest, _ error: CallError, after lost: NodeID?
+    ) -> Bool {
+        let commandKinds = [MetaCallKind.propose, MetaCallKind.userCommand, MetaCallKind.signIn]
+        guard commandKinds.contains(request.kind) else { return false }
+        guard route.forwarder != nil else { return error == .connectionLost(mayHaveRun: true) }
+        // A forwarder may notice the same crash later.
+        guard case .refused(MetaCallRefusal.outcomeUnknown, _) = error else { return false }
+        return route.node != lost
+    }
+
+    /// Waits until no other command is being resent to the group. If that one crashes the next
+    /// leader, the commands that wait here are not lost with it.
+    private func beginResending(
+        to group: GroupID, before deadline: Instant
+    ) async throws(ClusterError) {
+        while !self.state.withLock({ $0.resending.insert(group).inserted }) {
+            try await self.backOff(from: group, before: deadline)
         }
     }
 

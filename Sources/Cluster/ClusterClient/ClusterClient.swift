@@ -41,6 +41,8 @@ package final class ClusterClient: Sendable {
         var incarnation: UInt64?
         var nextChunk: UInt64 = 0
         var windows: [GroupID: CommandWindow] = [:]
+        /// The groups to which a command is being resent after a leader was lost.
+        var resending: Set<GroupID> = []
         var layout: Layout?
         var groupTable: GroupTable?
         /// All slots in the group table. Slot moves do not change this.

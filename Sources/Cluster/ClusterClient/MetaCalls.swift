@@ -57,8 +57,8 @@ package enum MetaCallRefusal {
     package static let notForwarded: UInt16 = 0x0154
 }
 
-/// Asks a group's leader to propose commands. They travel encoded, so that the leader can put them
-/// into an entry without decoding them.
+/// Asks a group's leader to propose commands. They travel encoded, so that the leader decodes them
+/// outside its event loop.
 package struct ProposeRequest: WireMessage, Equatable {
     package static let maxCommands = 1024
     package let group: GroupID

@@ -1,11 +1,11 @@
 // MetaNode is a node's meta role. It runs the Raft groups that hold all metadata, joining the pure
 // `RaftReplica` and `Catalog` to the disk and the network.
 //
-// Start with `MetaNode.turn` and `GroupDriver`; requests arrive in MetaNode+Calls.swift. Log/
-// stores and recovers the Raft logs, Snapshots/ transfers states, Duties/ has the leaders'
-// background tasks (`LeaderDuty`), System/ plans voters and layouts, Health/ watches disks, clocks,
-// links and divergence, Secrets/ and Users/ handle master keys and sign-ins, and Sync/ notes what
-// sync clients have seen.
+// Start with `MetaNode.turn` and `GroupDriver`; requests arrive in MetaNode+Calls.swift, and
+// `Evaluator` turns commands into entries. Log/ stores and recovers the Raft logs, Snapshots/
+// transfers states, Duties/ has the leaders' background tasks (`LeaderDuty`), System/ plans voters
+// and layouts, Health/ watches disks, clocks, links and divergence, Secrets/ and Users/ handle
+// master keys and sign-ins, and Sync/ notes what sync clients have seen.
 
 import Catalog
 import ClusterClient
@@ -93,8 +93,8 @@ package actor MetaNode {
     enum Work: Sendable {
         case tick
         case envelope(RaftEnvelope, from: NodeID, at: Instant)
-        case propose(
-            GroupID, [[UInt8]], ticket: UInt64, UnsafeContinuation<ProposeResponse?, Never>)
+        case propose(Evaluator.Proposal)
+        case evaluated(GroupID, Evaluator.Outcome)
         case read(
             GroupID, ticket: UInt64, isAppliedFirst: Bool,
             UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>)
@@ -245,13 +245,10 @@ package actor MetaNode {
             return
         }
         self.countTicks()
-        var proposals: [GroupID: [Proposal]] = [:]
-        for item in work { self.take(item, &proposals) }
-        for group in self.groupOrder {
-            if let batch = proposals[group] { self.propose(batch, in: group) }
-        }
+        for item in work { self.take(item) }
         for group in self.groupOrder {
             guard !self.isStopped, let driver = self.groups[group] else { continue }
+            driver.evaluator.advance(driver, on: self)
             self.perform(driver.replica.drain(), driver)
         }
         guard !self.isStopped else { return }
@@ -263,30 +260,19 @@ package actor MetaNode {
         self.planWakeUp()
     }
 
-    struct Proposal {
-        /// Encoded `CatalogCommand`s.
-        let commands: [[UInt8]]
-        let ticket: UInt64
-        let answer: UnsafeContinuation<ProposeResponse?, Never>
-        var sizeBytes: Int { self.commands.reduce(0) { $0 + $1.count } }
-    }
-
-    private func take(_ work: Work, _ proposals: inout [GroupID: [Proposal]]) {
+    private func take(_ work: Work) {
         switch work {
         case .tick:
             // This only woke the node; the turn has already counted the ticks.
             break
         case .envelope(let envelope, let peer, let received):
             self.take(envelope, from: peer, at: received)
-        case .propose(let group, let commands, let ticket, let answer):
-            guard let driver = self.groups[group] else {
-                return answer.resume(returning: .refused(.noSuchGroup))
+        case .propose(var proposal):
+            guard let driver = self.groups[proposal.request.group] else {
+                return proposal.refuse(.noSuchGroup)
             }
-            guard !driver.isHalted, !driver.isFenced else {
-                return answer.resume(returning: .refused(.notLeader(hint: nil)))
-            }
-            proposals[group, default: []].append(
-                Proposal(commands: commands, ticket: ticket, answer: answer))
+            driver.evaluator.received(proposal)
+        case .evaluated(let group, let outcome): self.groups[group]?.evaluator.evaluated(outcome)
         case .read(let group, let ticket, let isAppliedFirst, let answer):
             guard let driver = self.groups[group] else {
                 return answer.resume(returning: .failure(.noSuchGroup))
@@ -298,11 +284,8 @@ package actor MetaNode {
                 ReadWaiter(ticket: ticket, isAppliedFirst: isAppliedFirst, answer: answer))
             self.step(group, .readIndex(ticket: ticket))
         case .giveUp(let group, let ticket):
-            if let place = proposals[group]?.firstIndex(where: { $0.ticket == ticket }) {
-                proposals[group]?.remove(at: place).answer.resume(returning: nil)
-            } else {
-                self.groups[group]?.waiters.giveUp(ticket)
-            }
+            self.groups[group]?.evaluator.giveUp(ticket)
+            self.groups[group]?.waiters.giveUp(ticket)
         case .written(let done):
             self.logQueue.writeEnded(at: self.environment.now)
             for (group, token, messages) in done {
@@ -353,11 +336,10 @@ package actor MetaNode {
     /// Refuses work that arrives after `stop`.
     private static func refuse(_ work: Work) {
         switch work {
-        case .propose(_, _, _, let answer):
-            answer.resume(returning: .refused(.notLeader(hint: nil)))
+        case .propose(var proposal): proposal.refuse(.notLeader(hint: nil))
         case .read(_, _, _, let answer): answer.resume(returning: .failure(.notLeader(hint: nil)))
         case .tick, .envelope, .giveUp, .written, .applied, .loaded, .flushed, .lost, .gone,
-            .input, .transfer, .standForElection:
+            .evaluated, .input, .transfer, .standForElection:
             break
         }
     }
@@ -397,43 +379,6 @@ package actor MetaNode {
         }
         if let change = effects.roleChange { self.roleChanged(change, driver) }
         self.noteRecovery(of: driver)
-    }
-
-    // MARK: Proposals and reads
-
-    /// Proposes a turn's commands in as few entries as the limits allow.
-    private func propose(_ proposals: [Proposal], in group: GroupID) {
-        guard let driver = self.groups[group] else { return }
-        var rest = self.disk.admit(proposals, in: driver, on: self)[...]
-        guard let time = self.clockWatch.entryTime(of: driver) else {
-            for proposal in rest { proposal.answer.resume(returning: .refused(.overloaded)) }
-            return
-        }
-        while !rest.isEmpty {
-            var commands: [[UInt8]] = []
-            var batch = ProposedBatch(waiters: [])
-            var sizeBytes = 0
-            while let next = rest.first,
-                batch.waiters.isEmpty
-                    || (commands.count + next.commands.count <= self.settings.commandsPerEntry
-                        && sizeBytes + next.sizeBytes <= self.settings.entryBytes)
-            {
-                commands.append(contentsOf: next.commands)
-                sizeBytes += next.sizeBytes
-                batch.waiters.append(
-                    .init(
-                        ticket: next.ticket, commandCount: next.commands.count,
-                        answer: next.answer))
-                rest = rest.dropFirst()
-            }
-            let payload = CatalogEntry.payload(
-                timestamp: time, commands: commands)
-            let ticket = self.makeTicket()
-            driver.waiters.proposed(batch, ticket: ticket)
-            self.counters.commandsProposed.add(UInt64(commands.count))
-            self.counters.entriesProposed.add()
-            self.step(group, .propose(payloads: [payload], ticket: ticket))
-        }
     }
 
     // MARK: Role changes

@@ -40,6 +40,9 @@ package struct MetaSettings: Sendable {
     package var commandsPerEntry = 1024
     /// The maximum size of an entry's commands, unless it holds only one proposal.
     package var entryBytes = 256 << 10
+    /// A leader evaluates no more commands while its log has this many unapplied entries or bytes.
+    package var overlayEntries = 256
+    package var overlayBytes = 16 << 20
     /// The size at which a synced write of the log takes no further entries.
     package var logBatchBytes = 1 << 20
     package var log = MetaLogSettings()
@@ -56,9 +59,6 @@ package struct MetaSettings: Sendable {
     /// The size of the block cache that all states share. A read that hits it is answered on the
     /// event loop.
     static let cacheBytes = 64 << 20
-
-    /// The maximum encoding overhead of an entry and a command.
-    private static let frameBytes = 1 << 10
 
     /// The exit status after a failed write to the log or a state.
     package static let logFailureStatus: Int32 = 70
@@ -96,9 +96,7 @@ package struct MetaSettings: Sendable {
             node: self.node, members: members, seed: seed)
         configuration.heartbeatTicks = self.heartbeatTicks
         configuration.maxCachedBytes = self.log.cachedBytes
-        invariant(
-            self.slotMoves.maxPieceBytes + Self.frameBytes <= configuration.maxEntryBytes,
-            "the largest batch of a slot move fits into one entry")
+        configuration.maxEntryBytes = CatalogLimits.entryBytes
         return configuration
     }
 }

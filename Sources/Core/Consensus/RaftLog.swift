@@ -75,6 +75,11 @@ struct RaftLog: Sendable {
         return Array(self.entries[start..<stop])
     }
 
+    /// Returns all entries after `index`. They must be in memory.
+    func entries(after index: LogIndex) -> [Entry] {
+        Array(self.entries[self.offset(of: index.next)...])
+    }
+
     /// Returns the size of the entries after `first` through `last`. Both must be in memory.
     func sizeBytes(after first: LogIndex, through last: LogIndex) -> Int {
         guard first < last else { return 0 }

@@ -47,6 +47,23 @@ extension RaftReplica {
     /// Returns the chain hash at `index`, or `nil` if that entry is not in memory.
     package func chain(at index: LogIndex) -> UInt64? { self.log.anchor(at: index)?.chain }
 
+    /// The position that the next proposed entry would get, or `nil` unless this replica leads.
+    package var nextPosition: LogPosition? {
+        self.role == .leader ? LogPosition(term: self.term, index: self.log.last.index.next) : nil
+    }
+
+    /// The entries after the applied index, whether or not they are committed.
+    package var unappliedEntries: [Entry] { self.log.entries(after: self.applied) }
+
+    /// The number and the size of `unappliedEntries`.
+    package var unappliedSize: (count: Int, bytes: Int) {
+        let last = self.log.last.index
+        return (
+            Int(last.rawValue - self.applied.rawValue),
+            self.log.sizeBytes(after: self.applied, through: last)
+        )
+    }
+
     package var status: RaftStatus {
         RaftStatus(
             node: self.node, members: self.members, role: self.role, term: self.term,
@@ -54,7 +71,7 @@ extension RaftReplica {
             leader: self.leader, truncated: self.log.truncated.index, applied: self.applied,
             commit: self.commit, persisted: self.log.persisted, last: self.log.last,
             recoveryTarget: self.recoveryTarget,
-            unappliedBytes: self.log.sizeBytes(after: self.applied, through: self.log.last.index),
+            unappliedBytes: self.unappliedSize.bytes,
             isChanging: !self.log.configurations.isEmpty,
             transferTarget: self.leadership.transferTarget,
             peers: self.peers.compactMap { node in

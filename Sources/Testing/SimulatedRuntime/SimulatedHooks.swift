@@ -14,6 +14,9 @@ package final class SimulatedHooks {
     /// Whether rare paths are forced. A planted bug stays on regardless.
     package var forcesRarePaths = false
 
+    /// The bug that every copy of an object runs into.
+    package var commandBug: CommandBug?
+
     /// Enables about a quarter of the rare paths, chosen by the seed.
     package init(seed: UInt64, bug: PlantedBug?) {
         self.bug = bug
@@ -42,7 +45,9 @@ package final class SimulatedHooks {
 
     private func isOn(_ hook: UInt32) -> Bool {
         let index = Int(hook)
-        guard index < self.chances.count else { return hook == self.bug?.rawValue }
+        guard index < self.chances.count else {
+            return hook == self.bug?.rawValue || hook == self.commandBug?.rawValue
+        }
         guard self.forcesRarePaths, self.chances[index] > 0,
             self.generator.chance(self.chances[index])
         else { return false }

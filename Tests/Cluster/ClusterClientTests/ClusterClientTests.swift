@@ -109,7 +109,8 @@ import Wire
         try world.start()
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
         world.cluster.state.withLock { $0.calls = [] }
-        world.cluster.bend(Self.data, [.failsAfterRunning(Self.lost), .fails(Self.lost)])
+        world.cluster.bend(
+            Self.data, [.failsAfterRunning(Self.lost), .fails(.unreachable(NodeID(2)))])
         #expect(try world.createBucket().value == .success(.bucketCreated))
         let attempts = world.cluster.attempts(self.isCreate)
         // Two failed attempts, one redirect and the successful one.
@@ -120,6 +121,37 @@ import Wire
             $0.command?.identity?.sequence
         }
         #expect(sequences[4] == sequences[0] + 1)
+    }
+
+    @Test func `a command that two leaders were lost with is not sent a third time`() throws {
+        let world = try PlayedWorld()
+        try world.start()
+        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        world.cluster.state.withLock { $0.calls = [] }
+        world.cluster.bend(Self.data, [.fails(Self.lost), .fails(Self.lost)])
+        #expect(
+            try world.createBucket().value
+                == .failure(.outcomeUnknown("two leaders were lost while they held the command")))
+        #expect(world.cluster.attempts(self.isCreate).count == 2)
+    }
+
+    @Test func `commands that a lost leader held are resent one at a time`() throws {
+        let world = try PlayedWorld()
+        try world.start()
+        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        world.cluster.state.withLock { $0.calls = [] }
+        world.cluster.bend(Self.data, [.fails(Self.lost), .fails(Self.lost), .isSilent])
+        let creations = try ["one", "two"].map(PlayedWorld.create)
+        let deadline = world.environment.now + .seconds(10)
+        let results = try world.run { client, _ in
+            async let first = client.tried(creations[0], deadline: deadline)
+            async let second = client.tried(creations[1], deadline: deadline)
+            return await [first, second]
+        }.value
+        #expect(results == [.success(.bucketCreated), .success(.bucketCreated)])
+        let resent = world.cluster.attempts(self.isCreate).dropFirst(2).map(\.command?.identity)
+        #expect(zip(resent, resent.dropFirst()).count { $0 != $1 } == 1)
+        #expect(resent.first == resent.dropFirst().first, "the other waits for the slow one")
     }
 
     // MARK: Errors at the deadline

@@ -137,9 +137,9 @@ final class FakeCluster: Peers {
             state.indices[group] = index
             guard let store = self.stores[group] else { return (index, []) }
             do {
-                let applied = try Catalog(group: group).apply(
-                    payload: CatalogEntry.payload(timestamp: state.time, commands: commands),
-                    at: index, term: Term(1), reading: store)
+                let applied = try Catalog(group: group).execute(
+                    commands.map { CatalogCommand(reading: $0[...]) }, at: index, clock: state.time,
+                    reading: store)
                 try store.write(applied.batch, .unlogged)
                 return (index, applied.results)
             } catch {

@@ -37,11 +37,9 @@ struct PlacementPlanTests {
         @discardableResult
         func apply(_ operation: CatalogOperation) throws -> CommandResult? {
             self.index = self.index.next
-            let entry = CatalogEntry(
-                timestamp: PlacementPlanTests.start,
-                commands: [CatalogCommand(operation: operation)])
-            let applied = try Catalog(group: GroupID(1)).apply(
-                payload: entry.encoded, at: self.index, term: Term(1), reading: self.store)
+            let applied = try Catalog(group: GroupID(1)).execute(
+                [CatalogCommand(operation: operation)], at: self.index,
+                clock: PlacementPlanTests.start, reading: self.store)
             try self.store.write(applied.batch, .unlogged)
             return applied.results.first
         }

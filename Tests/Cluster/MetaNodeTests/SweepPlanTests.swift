@@ -23,12 +23,9 @@ import Wire
         let adopt = CatalogOperation.adoptSlots(
             AdoptSlots(slots: SlotRange(first: Self.slot, last: Self.slot), epoch: Epoch(1)))
         for (place, operation) in ([adopt] + operations).enumerated() {
-            let entry = CatalogEntry(
-                timestamp: Self.start + .seconds(Int64(place)),
-                commands: [CatalogCommand(operation: operation)])
-            let applied = try catalog.apply(
-                payload: entry.encoded, at: LogIndex(UInt64(place) + 1), term: Term(1),
-                reading: store)
+            let applied = try catalog.execute(
+                [CatalogCommand(operation: operation)], at: LogIndex(UInt64(place) + 1),
+                clock: Self.start + .seconds(Int64(place)), reading: store)
             try store.write(applied.batch, .unlogged)
         }
         return CatalogView(store)

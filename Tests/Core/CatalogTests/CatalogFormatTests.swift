@@ -250,24 +250,20 @@ import Wire
         for answer in try Self.answers() {
             #expect(try CatalogAnswer(decoding: answer.encoded) == answer)
         }
-        let entry = CatalogEntry(
+        let entry = CommandEntry(
             timestamp: Timestamp(milliseconds: 77),
             commands: try Self.operations().map { Self.command($0) })
-        #expect(try CatalogEntry(decoding: entry.encoded) == entry)
-        #expect(
-            CatalogEntry.payload(
-                timestamp: entry.timestamp, commands: entry.commands.map(\.encoded))
-                == entry.encoded)
+        #expect(try CommandEntry(decoding: entry.encoded) == entry)
     }
 
     @Test func `decoders never trap, and accepted input encodes to the same bytes`() throws {
         var random = SeededGenerator(seed: 31)
-        let entry = CatalogEntry(
+        let entry = CommandEntry(
             timestamp: Timestamp(milliseconds: 77),
             commands: try Self.operations().map { Self.command($0) })
         for _ in 0..<1_000 {
             let bytes = Self.mutated(entry.encoded, using: &random)
-            _ = try? CatalogEntry(decoding: bytes)
+            _ = try? CommandEntry(decoding: bytes)
         }
         for sample in try Self.operations().map({ Self.command($0).encoded })
         where sample.count < 1_000 {
@@ -403,7 +399,7 @@ import Wire
     }
 
     @Test func `the encoding of an entry with a put is stable`() {
-        let entry = CatalogEntry(
+        let entry = CommandEntry(
             timestamp: Timestamp(milliseconds: 2),
             commands: [Self.command(put("a", if: .matches(tag("t"))))])
         #expect(Hex.encode(entry.encoded) == Self.goldenEntry)

@@ -47,9 +47,12 @@ final class CatalogGroup {
     func pass(_ time: Duration) { self.time = self.time + time }
 
     @discardableResult
-    func apply(_ commands: [CatalogCommand]) throws -> Applied {
-        let entry = CatalogEntry(timestamp: self.time, commands: commands)
-        return try self.apply(payload: entry.encoded)
+    func apply(_ commands: [CatalogCommand], at clock: Timestamp? = nil) throws -> Executed {
+        self.index = self.index.next
+        let executed = try self.catalog.execute(
+            commands, at: self.index, clock: clock ?? self.time, reading: self.store)
+        try self.store.write(executed.batch, .unlogged)
+        return executed
     }
 
     @discardableResult

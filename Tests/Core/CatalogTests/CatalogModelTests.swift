@@ -209,29 +209,14 @@ import Wire
             buckets: self.names, keys: self.keys, random: SeededGenerator(seed: 4))
         let first = CatalogGroup()
         let second = CatalogGroup()
-        var payloads: [[UInt8]] = [
-            CatalogEntry(
-                timestamp: first.time,
-                commands: self.names.map { name in
-                    CatalogCommand(
-                        operation: .adoptSlots(
-                            AdoptSlots(
-                                slots: SlotRange(first: name.slot, last: name.slot),
-                                epoch: Epoch(1))))
-                }
-            ).encoded
-        ]
         let sessions = (1...20).map { SessionID(UInt64($0)) }
-        payloads.append(
-            CatalogEntry(
-                timestamp: first.time,
-                commands: sessions.map { CatalogCommand(operation: .openSession($0)) }
-            ).encoded)
-        var model = CatalogModel()
-        for payload in payloads {
-            let one = try first.apply(payload: payload)
-            #expect(try second.apply(payload: payload) == one)
+        let adoptions = self.names.map {
+            AdoptSlots(slots: SlotRange(first: $0.slot, last: $0.slot), epoch: Epoch(1))
         }
+        var model = CatalogModel()
+        for commands in [
+            adoptions.map { CatalogCommand($0) }, sessions.map { CatalogCommand(OpenSession($0)) },
+        ] { #expect(try first.apply(commands) == second.apply(commands)) }
         for round in 0..<200 {
             let commands = (0..<10).map { position in
                 let sequence = 2 << 20 + UInt64(round * 10 + position)
@@ -241,12 +226,9 @@ import Wire
                         sequence: sequence, firstUnacknowledged: sequence),
                     operation: source.operation(model))
             }
-            let payload = CatalogEntry(
-                timestamp: Timestamp(milliseconds: Int64(2_000_000 + round * 7_000)),
-                commands: commands
-            ).encoded
-            let one = try first.apply(payload: payload)
-            #expect(try second.apply(payload: payload) == one)
+            let clock = Timestamp(milliseconds: Int64(2_000_000 + round * 7_000))
+            let one = try first.apply(commands, at: clock)
+            #expect(try second.apply(commands, at: clock) == one)
             for (position, command) in commands.enumerated() {
                 _ = model.apply(
                     command.operation,

@@ -278,9 +278,9 @@ struct DriveFuzzer {
     /// Returns the name that a command would create in a folder, without committing the command.
     private func chosenName(by put: PutFile, in folder: ItemNumber) throws -> ItemName? {
         let group = self.world.group
-        let entry = CatalogEntry(timestamp: group.time, commands: [group.command(AnyCommand(put))])
-        let applied = try group.catalog.apply(
-            entry, at: group.index.next, term: Term(1), reading: group.store)
+        let applied = try group.catalog.execute(
+            [group.command(AnyCommand(put))], at: group.index.next, clock: group.time,
+            reading: group.store)
         try Self.checkOutcome(applied.results[0], of: put)
         for case .put(CatalogFamilies.rows, let key, let value) in applied.batch.changes
         where key.first == CatalogKeys.Kind.item.rawValue {

@@ -171,9 +171,9 @@ import Wire
     @Test func `an undecodable command doesn't affect the others in its entry`() throws {
         let group = try CatalogGroup.withBucket()
         let good = group.command(put("a")).encoded
-        let payload = CatalogEntry.payload(
-            timestamp: group.time, commands: [[], [1, 0, 200], good, Array(good.dropLast())])
-        let results = try group.apply(payload: payload).results
+        let commands = [[], [1, 0, 200], good[...], good.dropLast()].map(
+            CatalogCommand.init(reading:))
+        let results = try group.apply(commands).results
         #expect(
             results == [
                 .malformed, .malformed,
@@ -181,15 +181,9 @@ import Wire
             ])
     }
 
-    @Test func `an empty or undecodable entry only advances the applied position`()
-        throws
-    {
+    @Test func `an empty entry only advances the applied position`() throws {
         let group = try CatalogGroup.withBucket()
-        for payload in [[], [250], CatalogEntry(timestamp: group.time, commands: []).encoded] {
-            let applied = try group.apply(payload: payload)
-            #expect(applied.results.isEmpty)
-            #expect(applied.batch.changes.count == 1)
-            #expect(try group.view.applied()?.index == group.index)
-        }
+        #expect(try group.apply(payload: []).batch.changes.count == 1)
+        #expect(try group.view.applied()?.index == group.index)
     }
 }

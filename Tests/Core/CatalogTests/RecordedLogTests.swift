@@ -6,7 +6,7 @@ import Testing
 import Wire
 
 /// `Recordings/log.txt` holds the logs of three groups, with every command in them. Each line is an
-/// entry: the group, the payload, and the digest of everything that the group had written after it.
+/// entry: the group, a `CommandEntry`, and the digest of everything that the group had written after it.
 ///
 /// A change of any digest means that a command has a new effect. If that is intended, record the
 /// log again with `REWRITE=1 ops/test CatalogTests RecordedLog`.
@@ -40,7 +40,7 @@ import Wire
             let entry = try Entry(line)
             let group = groups[entry.group] ?? CatalogGroup(entry.group)
             groups[entry.group] = group
-            let read = try? CatalogEntry(decoding: entry.payload)
+            let read = try? CommandEntry(decoding: entry.payload)
             // Drop entries in an outdated format; samples of their commands are appended instead.
             if isRewritten, !entry.payload.isEmpty, read?.encoded != entry.payload { continue }
             let applied = try group.apply(payload: entry.payload)
@@ -75,7 +75,7 @@ import Wire
                 {
                     let adopt = AdoptSlots(
                         slots: SlotRange(first: slot, last: slot), epoch: Epoch(1))
-                    let payload = CatalogEntry(
+                    let payload = CommandEntry(
                         timestamp: try #require(try group.view.applied()).time,
                         commands: [CatalogCommand(adopt)]
                     ).encoded
@@ -85,7 +85,7 @@ import Wire
                 let sequence = try group.view.session(client)?.firstUnused ?? 0
                 let identity = CommandIdentity(
                     session: client, sequence: sequence, firstUnacknowledged: sequence)
-                let payload = CatalogEntry(
+                let payload = CommandEntry(
                     timestamp: try #require(try group.view.applied()).time,
                     commands: [CatalogCommand(identity: identity, operation: operation)]
                 ).encoded

@@ -49,9 +49,8 @@ final class FakeGroup {
     func apply(_ commands: [CatalogCommand]) throws(StoreError) -> [CommandResult] {
         self.index = self.index.next
         self.time = self.time + .milliseconds(1)
-        let applied = try self.catalog.apply(
-            CatalogEntry(timestamp: self.time, commands: commands), at: self.index, term: Term(1),
-            reading: self.store)
+        let applied = try self.catalog.execute(
+            commands, at: self.index, clock: self.time, reading: self.store)
         try self.store.write(applied.batch, .unlogged)
         self.ring.append(applied.invalidations.map { NameHash($0) }, at: self.index)
         self.applied.reached(self.index)

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Consensus
 import IORuntime
 import OrderedStorage
@@ -13,6 +14,7 @@ final class GroupDriver {
     var replica: RaftReplica
     /// The log's metadata as of the last queued write.
     var metadata: RaftLogTables.Metadata
+    let evaluator = Evaluator()
     var waiters = GroupWaiters()
 
     /// Committed entries not yet handed to the pool.
@@ -115,10 +117,12 @@ final class GroupDriver {
     var isQuiet: Bool {
         !self.isApplying && self.toApply.isEmpty && !self.copying.isBlockingApply
             && !self.flushing.isInProgress && self.loadsInFlight == 0 && self.replica.isIdle
+            && self.evaluator.runningSince == nil
     }
 
     /// Fails all waiting callers.
     func giveUpAll() {
+        self.evaluator.refuseAll(.notLeader(hint: nil))
         self.waiters.giveUpAll()
         self.waitsForQuiet.take()?.resume(returning: false)
     }
@@ -210,7 +214,6 @@ struct AppliedRun: Sendable {
     struct Outcome: Sendable {
         let index: LogIndex
         let term: Term
-        let results: [CommandResult]
         let digest: ReplicaDigest
     }
     var outcomes: [Outcome] = []
@@ -218,7 +221,6 @@ struct AppliedRun: Sendable {
     /// The log time of the last entry, or `nil` if none was applied.
     var time: Timestamp?
     var batchBytes = 0
-    var sessionHits = 0
     var error: StoreError?
 }
 
@@ -238,10 +240,9 @@ extension GroupState {
                 try self.store.write(result.batch, .unlogged)
                 self.watch.note(result.batch)
                 run.batchBytes += result.batch.sizeBytes
-                run.sessionHits += result.sessionHits
                 run.outcomes.append(
                     .init(
-                        index: entry.index, term: entry.term, results: result.results,
+                        index: entry.index, term: entry.term,
                         digest: ReplicaDigest(state: result.position.digest, log: entry.chain)))
                 run.time = result.position.time
                 invalidated.append((entry.index, result.invalidations))

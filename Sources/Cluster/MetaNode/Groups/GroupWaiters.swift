@@ -1,3 +1,4 @@
+import Catalog
 import ClusterClient
 import Consensus
 import Primitives
@@ -43,17 +44,8 @@ struct GroupWaiters {
             batch.answerAll(.refused(.notLeader(hint: leader)))
             return
         }
-        guard outcome.results.count == batch.waiters.reduce(0, { $0 + $1.commandCount }) else {
-            // The entry could not be decoded, so all outcomes are unknown.
-            batch.answerAll(nil)
-            return
-        }
-        var next = 0
         for waiter in batch.waiters {
-            let results = outcome.results[next..<next + waiter.commandCount]
-            next += waiter.commandCount
-            waiter.answer?.resume(
-                returning: .applied(at: outcome.index, results: Array(results)))
+            waiter.answer?.resume(returning: .applied(at: outcome.index, results: waiter.results))
         }
     }
 
@@ -131,7 +123,8 @@ struct GroupWaiters {
 struct ProposedBatch {
     struct Waiter {
         let ticket: UInt64
-        let commandCount: Int
+        /// What the commands yielded when they were evaluated.
+        let results: [CommandResult]
         /// `nil` once the caller has been resumed.
         var answer: UnsafeContinuation<ProposeResponse?, Never>?
     }

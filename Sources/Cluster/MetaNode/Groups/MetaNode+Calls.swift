@@ -131,12 +131,11 @@ extension MetaNode {
     ///
     /// - Returns: `nil` if the outcome is unknown, as after cancellation or shutdown.
     package nonisolated func propose(_ request: ProposeRequest) async -> ProposeResponse? {
-        if self.clock.hasPassed(request.deadline) { return .refused(.timedOut) }
         let ticket = self.makeTicket()
         let group = request.group
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { answer in
-                self.post(.propose(group, request.commands, ticket: ticket, answer))
+                self.post(.propose(.init(request: request, ticket: ticket, answer: answer)))
                 // If the task was already cancelled, `onCancel` ran before the proposal was posted.
                 if Task.isCancelled { self.post(.giveUp(group, ticket: ticket)) }
             }
@@ -280,8 +279,6 @@ extension MetaNode {
         guard await RoutingCalls(self).hasResponsiveLeader(request.group, on: self) else {
             return .refused(.notLeader(hint: nil))
         }
-        // `next` would overflow.
-        guard request.after.rawValue < .max else { return .nothing }
         _ = await feed.wait(for: request.after.next, atMost: Self.followHold, on: self.loop)
         guard !self.isFenced(request.group) else { return .refused(.notLeader(hint: nil)) }
         return feed.invalidations(after: request.after).map { .invalidations($0) } ?? .nothing
@@ -314,11 +311,16 @@ extension MetaNode: LocalReplicas {
         return (answer.withoutSecrets, through)
     }
 
-    /// How long one batch of entries may take to apply before its group counts as stalled.
+    /// How long evaluating or applying entries may take before its group counts as stalled.
     private static let stallTimeout: Duration = .seconds(4)
 
     package func stalledGroup() -> GroupID? {
         let limit = self.environment.now - Self.stallTimeout
-        return self.groupOrder.first { self.groups[$0]?.applyingSince.map { $0 <= limit } ?? false }
+        return self.groupOrder.first { group in
+            let driver = self.groups[group]
+            return [driver?.applyingSince, driver?.evaluator.runningSince].contains {
+                $0.map { $0 <= limit } ?? false
+            }
+        }
     }
 }

@@ -12,7 +12,9 @@ extension MetaNode {
     func applyIfIdle(_ group: GroupID) {
         guard let driver = self.groups[group], !driver.isApplying else { return }
         self.snapshotSender.copyIfWanted(driver, on: self)
-        guard !driver.copying.isBlockingApply, !driver.toApply.isEmpty else { return }
+        guard !driver.copying.isBlockingApply, !driver.toApply.isEmpty,
+            driver.evaluator.allowsApplying(driver.replica)
+        else { return }
         let entries = driver.toApply
         driver.toApply = []
         driver.applyingSince = self.environment.now
@@ -38,7 +40,6 @@ extension MetaNode {
         self.disk.wrote(run.batchBytes)
         driver.flushing.lastApplied = self.environment.now
         self.counters.entriesApplied.add(UInt64(run.outcomes.count))
-        self.counters.sessionHits.add(UInt64(run.sessionHits))
         for outcome in run.outcomes {
             driver.waiters.decide(outcome, leader: driver.replica.leader)
             self.comparison.applied(outcome, driver, on: self)

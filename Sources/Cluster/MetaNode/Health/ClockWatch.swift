@@ -43,7 +43,6 @@ final class ClockWatch {
 
     /// Returns the timestamp for a new entry, or `nil` if this leader does not know cluster time.
     func entryTime(of driver: GroupDriver) -> Timestamp? {
-        guard driver.replica.role == .leader else { return self.environment.wallClock }
         guard let time = self.clock.verdict.boundedTime else { return nil }
         let now = self.environment.now
         driver.logClock.observe(time, at: now)

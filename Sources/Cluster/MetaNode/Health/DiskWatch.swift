@@ -129,29 +129,21 @@ final class DiskWatch {
         return count > voters.count / 2
     }
 
-    /// Returns the proposals that may be appended, and refuses the others. On a follower it passes
-    /// all of them on, for Raft to refuse.
-    func admit(
-        _ proposals: [MetaNode.Proposal], in driver: GroupDriver, on meta: isolated MetaNode
-    ) -> [MetaNode.Proposal] {
+    /// Returns why a leader lacks the disk space for a proposal, if it does.
+    func refusal(of request: ProposeRequest, on meta: isolated MetaNode) -> GroupRefusal? {
         let hasFreeSpace = self.space == .ample && self.majorityHasFreeSpace(of: meta.metaNodes)
-        guard driver.replica.role == .leader, !hasFreeSpace else { return proposals }
+        guard !hasFreeSpace,
+            self.space == .exhausted || Self.grows(request, in: meta.states[request.group])
+        else { return nil }
+        self.counters.refusedFull.add()
         // If only this leader's disk is full, it transfers leadership and a retry will succeed.
-        let refusal: GroupRefusal =
-            self.majorityHasFreeSpace(of: meta.metaNodes, without: self.node)
+        return self.majorityHasFreeSpace(of: meta.metaNodes, without: self.node)
             ? .overloaded : .diskFull
-        return proposals.filter { proposal in
-            guard self.space == .exhausted || Self.grows(proposal, in: meta.states[driver.group])
-            else { return true }
-            self.counters.refusedFull.add()
-            proposal.answer.resume(returning: .refused(refusal))
-            return false
-        }
     }
 
     /// Returns whether a proposal grows the state. It decodes the commands, so it is called only
     /// when space is low.
-    private static func grows(_ proposal: MetaNode.Proposal, in state: GroupState?) -> Bool {
+    private static func grows(_ proposal: ProposeRequest, in state: GroupState?) -> Bool {
         proposal.commands.contains { bytes in
             do throws(FormatError) {
                 let operation = try CatalogCommand(decoding: bytes).operation

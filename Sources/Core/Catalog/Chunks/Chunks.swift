@@ -123,7 +123,7 @@ struct Chunks {
         row.lifecycle =
             count > 0
             ? .referenced(count)
-            : .unreferenced(.init(index: self.entry.position.index, time: self.entry.now))
+            : .unreferenced(.init(index: self.entry.index, time: self.entry.now))
     }
 
     /// Writes or deletes a chunk's row, and updates its index entries and the repair ledger.
@@ -170,7 +170,7 @@ struct Chunks {
     /// another group's layout, or against none.
     func requestScan() throws(StoreError) {
         var ledger = try self.entry.repairLedger()
-        ledger.scanNeededFrom = self.entry.position.index
+        ledger.scanNeededFrom = self.entry.index
         self.entry.setRepairLedger(ledger)
     }
 
@@ -182,7 +182,7 @@ struct Chunks {
         row.holders.removeAll { $0 == node }
         var repair = before.repair ?? ChunkRepair(since: self.entry.now)
         repair.pendingCopies = (repair.pendingCopies + [node]).sorted()
-        repair.instructedAt = self.entry.position.index
+        repair.instructedAt = self.entry.index
         row.repair = repair
         try self.setRow(of: key, to: row, from: before)
     }

@@ -31,7 +31,7 @@ package struct ConfirmDeletions: Command {
                     let rest = holders.filter { $0 != self.node }
                     row.lifecycle = rest.isEmpty ? .deleted(at: entry.now) : .authorised(rest)
                 }
-                row.repair?.deleted(by: self.node, at: entry.position.index)
+                row.repair?.deleted(by: self.node, at: entry.index)
                 if row.repair?.isComplete ?? false { row.repair = nil }
                 if row != before { try entry.chunks.setRow(of: key, to: row, from: before) }
                 return .done

@@ -60,7 +60,7 @@ package struct CorrectReferences: Command {
         case .markedForDeletion:
             var repair = row.repair ?? ChunkRepair(since: entry.now)
             repair.pendingCopies = Set(repair.pendingCopies + row.holders).sorted()
-            repair.instructedAt = entry.position.index
+            repair.instructedAt = entry.index
             repair.isUnplaced = true
             row.repair = repair
             row.holders = []
@@ -68,7 +68,7 @@ package struct CorrectReferences: Command {
         case .authorised, .deleted: return .lost
         }
         entry.chunks.setReferences(to: UInt64(count), &row)
-        row.corrected = entry.position.index
+        row.corrected = entry.index
         try entry.chunks.setRow(of: key, to: row, from: before)
         return .done
     }

@@ -25,7 +25,7 @@ package struct FollowLayout: Command {
         guard self.layout >= ledger.layout else { return .layoutChanged(current: ledger.layout) }
         if self.layout > ledger.layout {
             ledger.layout = self.layout
-            ledger.scanNeededFrom = entry.position.index
+            ledger.scanNeededFrom = entry.index
         } else if let wanted = ledger.scanNeededFrom, let begun = self.scannedFrom, begun >= wanted
         {
             ledger.scanNeededFrom = nil

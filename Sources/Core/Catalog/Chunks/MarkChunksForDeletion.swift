@@ -81,7 +81,7 @@ package struct MarkChunksForDeletion: Command {
     private func markOrphan(
         _ key: ChunkKey, heldBy holder: NodeID, in entry: OpenEntry
     ) throws(StoreError) -> ChunkVerdict {
-        let since = ChunkLifecycle.Unreferenced(index: entry.position.index, time: entry.now)
+        let since = ChunkLifecycle.Unreferenced(index: entry.index, time: entry.now)
         let row = ChunkRow(lifecycle: .markedForDeletion(since), sealedLength: 0, holders: [holder])
         try entry.chunks.setRow(of: key, to: row, from: nil)
         return .done
@@ -103,7 +103,7 @@ package struct MarkChunksForDeletion: Command {
         } else {
             var repair = ChunkRepair(since: entry.now)
             repair.pendingDeletions = [holder]
-            repair.instructedAt = entry.position.index
+            repair.instructedAt = entry.index
             var row = before
             row.repair = repair
             try entry.chunks.setRow(of: key, to: row, from: before)

@@ -41,7 +41,7 @@ package struct PlaceChunks: Command {
                 guard before.isLive else { return .done }
                 let row = before.placed(
                     at: self.chunks[position].homes, without: self.uncounted,
-                    index: entry.position.index, time: entry.now)
+                    index: entry.index, time: entry.now)
                 guard row.nodes.count <= CatalogLimits.nodesPerChunk else { return .limitReached }
                 if row != before { try entry.chunks.setRow(of: key, to: row, from: before) }
                 return .done

@@ -1,84 +1,112 @@
 // Catalog is the replicated state machine that holds all metadata: buckets, objects, chunks, users,
 // drives and the cluster's own tables. It performs no I/O beyond reading an ordered key-value
-// store. `Catalog.apply` turns a log entry into results and a write batch, and `CatalogView`
-// answers queries. Start with `Command` and `Query`, whose implementations are listed in
-// `CommandTable` and `QueryTable`, then follow `PutObject` through `OpenEntry`. `CatalogKeys`
-// defines the key space and `CatalogLimits` the bounds. `Machine/` holds this core, and every other
-// folder one domain's commands, queries and rows.
+// store. On the leader, `Catalog.evaluate` turns commands into results and a `RowEntry`, which every
+// replica writes through `Catalog.apply`. `CatalogView` answers queries. Start with `Command` and
+// `Query`, whose implementations are listed in `CommandTable` and `QueryTable`, then follow
+// `PutObject` through `OpenEntry`. `CatalogKeys` defines the key space and `CatalogLimits` the
+// bounds. `Machine/` holds this core, and every other folder one domain's commands, queries and rows.
 
 package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// The replicated state machine of a group. It takes a log entry and a view of the group's state,
-/// and returns the commands' results and a batch of writes.
+/// The state machine of a group. The leader evaluates each command once, and the log carries the
+/// rows that it wrote (CockroachDB's proposer-evaluated KV).
 ///
-/// It is a pure function: replicas that apply the same entries to the same state produce
-/// byte-identical batches. Every condition is evaluated here; the leader's checks before a proposal
-/// are only an optimization. A refused command changes nothing except its session, and doesn't
+/// Both steps are pure functions. A refused command changes nothing except its session, and doesn't
 /// affect the other commands in its entry.
 package struct Catalog: Sendable {
     package let group: GroupID
 
     package init(group: GroupID) { self.group = group }
 
-    /// Decodes and applies a log entry. An empty payload (a new leader's first entry) or one that
-    /// can't be decoded only advances the applied position.
+    // MARK: Evaluating
+
+    /// Evaluates as many proposals as form a valid entry, and at least the first.
     ///
-    /// - Parameter reader: The state after the previous entry. Entries must be applied in order,
-    ///   exactly once.
-    /// - Throws: `StoreError` if the store fails or holds a corrupt row. Refusals are results, not
-    ///   errors.
-    package func apply(
-        payload: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
-    ) throws(StoreError) -> Applied {
-        guard !payload.isEmpty else {
-            return try self.applyEmpty(at: index, term: term, reading: reader)
-        }
-        let entry: CatalogEntry
-        do throws(FormatError) {
-            entry = try CatalogEntry(decoding: payload)
-        } catch {
-            return try self.applyEmpty(at: index, term: term, reading: reader)
-        }
-        return try self.apply(entry, at: index, term: term, reading: reader)
-    }
-
-    private func position(
-        at index: LogIndex, term: Term, time: Timestamp, reading reader: any OrderedReader
-    ) throws(StoreError) -> AppliedPosition {
-        let before = try CatalogView(reader).applied() ?? .start
-        invariant(index > before.index, "entry \(index) must follow applied entry \(before.index)")
-
+    /// If a proposal alone reads or writes an invalid row, or writes more than an entry can hold,
+    /// its commands are refused. The entry then holds only their results.
+    ///
+    /// - Parameters:
+    ///   - proposals: Lists of commands. Those of one list share an entry.
+    ///   - index: The index at which the entry must be appended.
+    ///   - clock: The leader's time.
+    ///   - state: The state after the previous entry, which need not be committed.
+    /// - Throws: `StoreError` if the store fails. Refusals are results, not errors.
+    package func evaluate(
+        _ proposals: [[CatalogCommand]], at index: LogIndex, clock: Timestamp,
+        reading state: any OrderedReader
+    ) throws(StoreError) -> Evaluation {
+        let reader = MeteredReader(over: state)
         // Log time never decreases, even if a new leader's clock is behind its predecessor's.
-        return AppliedPosition(
-            index: index, term: term, time: max(before.time, time), digest: before.digest)
+        let time = max(clock, try CatalogView(reader).applied()?.time ?? clock)
+        let start = OpenEntry.Savepoint(of: self.group, at: index, time: time, over: reader)
+        var count = proposals.count
+        while true {
+            let commands = Array(proposals[..<count].joined())
+            let refusal: CommandRefusal
+            do throws(StoreError) {
+                let evaluation = try Self.perform(commands, from: start)
+                if evaluation.payload.count <= CatalogLimits.entryBytes { return evaluation }
+                refusal = .overBudget
+            } catch {
+                // Only the row's content is the command's problem. Another replica's disk may work.
+                guard error.concernsRow, !reader.hasBaseFailed else { throw error }
+                refusal = .invalidRow
+            }
+            if count > 1 {
+                count /= 2
+                continue
+            }
+            let entry = OpenEntry(from: start)
+            for command in commands { try entry.perform(command, rejectedWith: .refused(refusal)) }
+            return try entry.finish()
+        }
     }
 
-    /// Applies an entry's commands in order. A command that aborts leaves only its result.
+    /// Performs commands in order. A command that aborts leaves only its result.
     ///
     /// Rolling a command back discards the whole `OpenEntry`, including its cached rows, and
     /// replays the commands since the last savepoint. Each rollback is followed by a savepoint, so
     /// no command runs more than twice.
-    ///
-    /// - Throws: `StoreError` if the store fails or holds a corrupt row.
-    package func apply(
-        _ entry: CatalogEntry, at index: LogIndex, term: Term, reading reader: any OrderedReader
-    ) throws(StoreError) -> Applied {
-        let position = try self.position(
-            at: index, term: term, time: entry.timestamp, reading: reader)
-        var savepoint = OpenEntry.Savepoint(over: reader)
+    private static func perform(
+        _ commands: [CatalogCommand], from start: OpenEntry.Savepoint
+    ) throws(StoreError) -> Evaluation {
+        var savepoint = start
         while true {
-            let attempt = OpenEntry(group: self.group, position: position, from: savepoint)
-            guard let abort = try attempt.performRemaining(entry.commands[...]) else {
+            let attempt = OpenEntry(from: savepoint)
+            guard let abort = try attempt.performRemaining(commands[...]) else {
                 return try attempt.finish()
             }
-            let replay = OpenEntry(group: self.group, position: position, from: savepoint)
-            let other = try replay.performRemaining(entry.commands[..<abort.index])
+            let replay = OpenEntry(from: savepoint)
+            let other = try replay.performRemaining(commands[..<abort.index])
             invariant(other == nil, "a command that had succeeded aborted on replay")
-            try replay.perform(entry.commands[abort.index], rejectedWith: abort.result)
+            try replay.perform(commands[abort.index], rejectedWith: abort.result)
             savepoint = try replay.save()
         }
+    }
+
+    // MARK: Applying
+
+    /// Returns the writes of a committed entry. An empty payload, as in a new leader's first entry,
+    /// only advances the applied position.
+    ///
+    /// - Parameter reader: The state after the previous entry. Entries must be applied in order,
+    ///   exactly once.
+    /// - Throws: `StoreError` if the store fails, or the payload can't be decoded.
+    package func apply(
+        payload: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
+    ) throws(StoreError) -> Applied {
+        var entry = RowEntry(time: AppliedPosition.start.time, batch: WriteBatch())
+        if payload.first == CommandEntry.formatVersion {
+            let old = try Self.decode(CommandEntry.self, payload, at: index)
+            entry = try self.evaluate(
+                [old.commands], at: index, clock: old.timestamp, reading: reader
+            ).entry
+        } else if !payload.isEmpty {
+            entry = try Self.decode(RowEntry.self, payload, at: index)
+        }
+        return try Applied(entry, at: index, term: term, reading: reader)
     }
 
     /// Stores the group's Raft configuration as opaque bytes, so that every later snapshot includes
@@ -88,49 +116,76 @@ package struct Catalog: Sendable {
     package func applyConfiguration(
         _ configuration: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
-        let position = try self.position(
-            at: index, term: term, time: .init(milliseconds: 0), reading: reader)
-        let entry = OpenEntry(group: self.group, position: position, from: .init(over: reader))
-        entry.put(CatalogFamilies.rows, CatalogKeys.configuration, configuration)
-        return try entry.finish()
+        var batch = WriteBatch()
+        batch.put(CatalogFamilies.rows, CatalogKeys.configuration, configuration)
+        let entry = RowEntry(time: AppliedPosition.start.time, batch: batch)
+        return try Applied(entry, at: index, term: term, reading: reader)
     }
 
-    /// Advances the applied position past an entry without commands.
-    package func applyEmpty(
-        at index: LogIndex, term: Term, reading reader: any OrderedReader
-    ) throws(StoreError) -> Applied {
-        try self.apply(
-            CatalogEntry(timestamp: .init(milliseconds: 0), commands: []), at: index, term: term,
-            reading: reader)
+    /// Returns the writes of an entry that isn't applied yet, without reading the state. They set
+    /// the log time, but not the digest.
+    ///
+    /// - Returns: `nil` for a `CommandEntry`, whose writes are unknown until it is applied.
+    /// - Throws: `StoreError.corrupt` if the payload can't be decoded.
+    package static func pendingWrites(
+        of payload: [UInt8], at index: LogIndex, term: Term
+    ) throws(StoreError) -> WriteBatch? {
+        guard payload.first != CommandEntry.formatVersion else { return nil }
+        let entry = try Self.decode(RowEntry.self, payload, at: index)
+        let position = AppliedPosition(index: index, term: term, time: entry.time, digest: 0)
+        var batch = entry.batch
+        batch.put(CatalogFamilies.rows, CatalogKeys.applied, position.row)
+        return batch
+    }
+
+    /// Skipping an unknown entry would make the replica diverge, so that is an error.
+    private static func decode<Payload: WireMessage>(
+        _ type: Payload.Type, _ payload: [UInt8], at index: LogIndex
+    ) throws(StoreError) -> Payload {
+        do throws(FormatError) { return try Payload(decoding: payload) } catch {
+            throw .corrupt("this release cannot read log entry \(index): \(error)")
+        }
     }
 }
 
-/// The result of applying an entry.
-package struct Applied: Equatable, Sendable {
-    /// One result per command, in command order.
+/// What the leader gets from evaluating commands.
+package struct Evaluation: Equatable, Sendable {
+    package let entry: RowEntry
+    /// The encoded entry.
+    package let payload: [UInt8]
+    /// One result per evaluated command, in order. They hold only once the entry is committed.
     package let results: [CommandResult]
-    /// The writes, including the new applied position. They must be committed atomically.
-    package let batch: WriteBatch
-    /// The cache invalidations, in the order of the changes that caused them.
-    package let invalidations: [Invalidation]
-    package let position: AppliedPosition
     /// The number of duplicate commands, whose results came from their sessions.
     package let sessionHits: Int
 }
 
-/// A change that makes cached answers stale.
-package enum Invalidation: Equatable, Sendable {
-    /// The object's current version was replaced or deleted.
-    case object(BucketName, ObjectKey)
-    /// The bucket was created or deleted.
-    case bucket(BucketName)
-    /// The drive's contents changed.
-    case drive(BucketName)
-    /// Something that was readable in a bucket or drive, or by the user who has that name, may no
-    /// longer be: a link, session, old version, CORS rule or account has changed.
-    case access(BucketName)
-    /// A key that verifies signed URLs was removed.
-    case linkKeys
-    /// The group gained or lost these slots, so its cached answers about them must be dropped.
-    case slots(SlotRange)
+/// What every replica gets from applying an entry.
+package struct Applied: Equatable, Sendable {
+    /// The writes, the last of which is the new applied position. They must be committed atomically.
+    package private(set) var batch: WriteBatch
+    package let invalidations: [Invalidation]
+    package let position: AppliedPosition
+
+    fileprivate init(
+        _ entry: RowEntry, at index: LogIndex, term: Term, reading reader: any OrderedReader
+    ) throws(StoreError) {
+        let before = try CatalogView(reader).applied() ?? .start
+        invariant(index > before.index, "entry \(index) must follow applied entry \(before.index)")
+        self.position = AppliedPosition(
+            index: index, term: term, time: max(before.time, entry.time), digest: before.digest
+        ).covering(entry.batch)
+        self.invalidations = entry.invalidations
+        self.batch = entry.batch
+        self.batch.put(CatalogFamilies.rows, CatalogKeys.applied, self.position.row)
+    }
+}
+
+extension StoreError {
+    /// Whether an invalid row can cause this error.
+    fileprivate var concernsRow: Bool {
+        switch self {
+        case .corrupt, .aborted: true
+        case .device, .full, .misuse: false
+        }
+    }
 }

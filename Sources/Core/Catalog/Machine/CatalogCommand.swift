@@ -42,6 +42,14 @@ extension CatalogCommand: WireMessage {
         writer.write(self.operation)
     }
 
+    /// Decodes a command. One that can't be decoded gets the result `.malformed`, and doesn't
+    /// affect the others in its entry.
+    package init(reading bytes: ArraySlice<UInt8>) {
+        do throws(FormatError) { self = try Self(decoding: bytes) } catch {
+            self = Self(UnreadableCommand())
+        }
+    }
+
     package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let identity = try reader.readOptionalMessage(CommandIdentity.self)

@@ -4,6 +4,8 @@ package enum CatalogLimits {
     /// The maximum number of commands in a Raft entry. It also keeps ordinals within their 16 bits
     /// of a `VersionID`.
     package static let commandsPerEntry = 4_096
+    /// The maximum size of an encoded `RowEntry`. It fits into one message between nodes.
+    package static let entryBytes = 7 << 20
     /// The number of rows, cached or not, that a command may read and write before it is rolled
     /// back. The most expensive command, adopting all 65,536 slots, needs three per slot.
     package static let rowsPerCommand = 250_000

@@ -2,15 +2,15 @@ package import OrderedStorage
 package import Primitives
 package import Wire
 
-/// A state change of a group. Every replica applies the same commands in the same order and
-/// computes the same outcomes.
+/// A state change of a group. The leader evaluates it once, and replicates the rows that it
+/// writes.
 ///
 /// To add a command, write one file with its rules, codec, outcomes and `apply`, and add a line to
-/// `CommandTable`. The rest is derived: how an entry decodes it, who may propose it, whether a
+/// `CommandTable`. The rest is derived: how a leader decodes it, who may propose it, whether a
 /// leader refuses it on a full disk, how sessions store its outcome, and what
 /// `ClusterClient.submit` returns.
 ///
-/// A command is boxed once, when its entry is decoded. `result(in:)` then runs code specialized for
+/// A command is boxed once, when the leader decodes it. `result(in:)` then runs code specialized for
 /// its type, so `apply` costs no more than a `switch` over all commands would.
 package protocol Command: WireMessage, Equatable {
     /// The command's own outcomes. Any command can also be refused with a `CommandRefusal`.
@@ -64,8 +64,8 @@ extension Command {
 
 /// The static properties of a command type.
 package struct CommandRules: Sendable {
-    /// The first byte of the encoded command. It is stored in logs, so it is never changed or
-    /// reused.
+    /// The first byte of the encoded command. Other releases send it, so it is never changed
+    /// or reused.
     package let tag: UInt8
     package let scope: CommandScope
     /// Who may propose the command, or `nil` if that depends on its fields and it implements
@@ -137,7 +137,7 @@ extension AnyCommand: WireMessage {
 }
 
 /// A placeholder for a command that this release can't decode, which lets the rest of its entry be
-/// applied. It is never encoded.
+/// evaluated. It is never encoded.
 struct UnreadableCommand: Command {
     static let rules = CommandRules(tag: 0, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 

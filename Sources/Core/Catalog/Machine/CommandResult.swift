@@ -42,9 +42,9 @@ package enum CommandRefusal: Error, CommandOutcome {
     case sessionUnknown
     /// The group doesn't own the slot. The epoch is the latest it knows for the slot, or 0.
     case slotNotOwned(Epoch)
-    /// The command accessed more than `CatalogLimits.rowsPerCommand` rows and was rolled back.
+    /// The command exceeded `CatalogLimits.rowsPerCommand` or `entryBytes`, and was rolled back.
     case overBudget
-    /// The command wrote an invalid row and was rolled back.
+    /// The command read or wrote an invalid row, and was rolled back.
     case invalidRow
 
     package func encode(into writer: inout ByteWriter) {
@@ -78,8 +78,8 @@ extension CommandRefusal: CustomStringConvertible {
         case .wrongGroup: "the command was sent to the wrong kind of group"
         case .sessionUnknown: "the session is unknown or has expired"
         case .slotNotOwned(let epoch): "the group does not own the slot (epoch \(epoch.rawValue))"
-        case .overBudget: "the command accessed too many rows"
-        case .invalidRow: "the command would have written an invalid row"
+        case .overBudget: "the command accessed too much data"
+        case .invalidRow: "the command read or would have written an invalid row"
         }
     }
 }

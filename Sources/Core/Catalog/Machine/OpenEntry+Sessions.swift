@@ -26,7 +26,7 @@ extension OpenEntry {
         else { return .refused(.sessionUnknown) }
         // A client's later sessions must start above every number that its earlier ones used.
         guard
-            identity.sequence >> CatalogLimits.sequenceBitsPerIndex < self.position.index.rawValue
+            identity.sequence >> CatalogLimits.sequenceBitsPerIndex < self.index.rawValue
         else { return .refused(.malformed) }
 
         if identity.sequence < session.firstUnused, !PlantedBug.applyRetryTwice.isPlanted {
@@ -63,7 +63,7 @@ extension OpenEntry {
             return session.firstSequence
         }
         try self.evictSessions()
-        let first = self.position.index.rawValue << CatalogLimits.sequenceBitsPerIndex
+        let first = self.index.rawValue << CatalogLimits.sequenceBitsPerIndex
         let session = Session(
             firstSequence: first, firstUnacknowledged: first, firstUnused: first, lastUsed: self.now
         )

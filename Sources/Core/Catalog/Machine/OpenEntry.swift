@@ -2,14 +2,12 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The transaction in which a log entry is applied. It buffers the writes of the entry's commands
+/// The transaction in which a log entry is evaluated. It buffers the writes of the entry's commands
 /// and caches the rows that they read repeatedly.
 ///
 /// Commands change the state through small per-domain types, such as `Chunks` and `Objects`, which
 /// share the entry.
 package final class OpenEntry {
-    let group: GroupID
-    let position: AppliedPosition
     let view: CatalogView
     /// The current version's position within the entry. Each command takes at least one.
     private var ordinal: Int
@@ -24,6 +22,8 @@ package final class OpenEntry {
     private(set) var command: (any Command)?
     /// The current command's result, if it has aborted.
     private var abortResult: CommandResult?
+    /// Whether an invalid row was written between commands, which fails the whole entry.
+    private var hasInvalidRow = false
     /// The sessions used in this entry. Their rows are written once, at the end.
     var sessions: [SessionID: SessionState] = [:]
     private var ownerships: [Slot: SlotOwnership] = [:]
@@ -46,6 +46,9 @@ package final class OpenEntry {
 
     /// The state after a prefix of an entry's commands, with nothing cached.
     struct Savepoint {
+        fileprivate let group: GroupID
+        fileprivate let index: LogIndex
+        fileprivate let time: Timestamp
         /// The state before the entry.
         fileprivate let store: any OrderedReader
         /// The rows that those commands wrote, or `nil` at the start of the entry.
@@ -53,12 +56,13 @@ package final class OpenEntry {
         fileprivate var ordinal = -1
         fileprivate var output = Output()
 
-        init(over store: any OrderedReader) { self.store = store }
+        init(of group: GroupID, at index: LogIndex, time: Timestamp, over store: any OrderedReader)
+        {
+            (self.group, self.index, self.time, self.store) = (group, index, time, store)
+        }
     }
 
-    init(group: GroupID, position: AppliedPosition, from base: Savepoint) {
-        self.group = group
-        self.position = position
+    init(from base: Savepoint) {
         self.base = base
         self.ordinal = base.ordinal
         self.output = base.output
@@ -83,7 +87,9 @@ package final class OpenEntry {
 
     /// The position of the current command in the entry.
     var commandIndex: Int { self.output.results.count }
-    var now: Timestamp { self.position.time }
+    var group: GroupID { self.base.group }
+    var index: LogIndex { self.base.index }
+    var now: Timestamp { self.base.time }
 
     /// Performs the commands that have no result yet, stopping if one aborts.
     ///
@@ -146,10 +152,25 @@ package final class OpenEntry {
         }
         self.begin(command)
         let result = try command.result(in: self)
+        if command is CopyObject { try self.runPlantedBug() }
         guard self.meter.remainingRows >= 0 else { throw .aborted }
         self.begin(nil)
         try self.finishTrees(unless: command)
         return result
+    }
+
+    private func runPlantedBug() throws(StoreError) {
+        switch CommandBug.allCases.first(where: \.isPlanted) {
+        case nil: break
+        case .crash: throw .misuse("a planted bug crashes the leader")
+        case .endlessLoop: while true { try self.meter.countRow() }
+        case .invalidRow: self.put(CatalogFamilies.rows, CatalogKeys.repairLedger, [])
+        case .longKey: self.delete(CatalogFamilies.rows, Array(repeating: 0, count: 1 << 16))
+        case .hugeEntry:
+            let value = [UInt8](repeating: 0, count: CatalogLimits.entryBytes)
+            self.put(CatalogFamilies.rows, CatalogKeys.configuration, value)
+        case .failure: throw .corrupt("a planted bug fails the command")
+        }
     }
 
     /// Makes new versions follow those of a slot, for a command that spans several slots.
@@ -180,9 +201,11 @@ package final class OpenEntry {
     }
 
     /// Whether resumable work may take another step. Deletion and expiry stop when this is false
-    /// and continue in a later command, so they never exceed the row budget.
+    /// and continue in a later command, so they never exceed the row budget or an entry's size.
     var hasSpareRows: Bool {
-        self.budgetRows - CatalogLimits.rowsPerResumableStep < self.meter.remainingRows
+        let writtenBytes = self.overlay.sizeBytes + (self.base.written?.sizeBytes ?? 0)
+        return self.budgetRows - CatalogLimits.rowsPerResumableStep < self.meter.remainingRows
+            && writtenBytes < CatalogLimits.entryBytes / 2
     }
 
     private func finishTrees(unless command: any Command) throws(StoreError) {
@@ -213,6 +236,7 @@ package final class OpenEntry {
         if let ledger = self.ledger, self.isLedgerChanged {
             self.put(CatalogFamilies.rows, CatalogKeys.repairLedger, ledger.row)
         }
+        if self.hasInvalidRow { throw .aborted }
     }
 
     /// Returns a savepoint from which a new `OpenEntry` can continue. This one must then be
@@ -227,21 +251,22 @@ package final class OpenEntry {
         return savepoint
     }
 
-    /// Completes the entry. The applied position is its last write.
-    func finish() throws(StoreError) -> Applied {
+    /// Completes the entry.
+    ///
+    /// - Throws: `StoreError.aborted` if a row that belongs to no single command is invalid.
+    func finish() throws(StoreError) -> Evaluation {
         try self.flush()
         var batch = self.base.written?.pending ?? WriteBatch()
         batch.append(self.overlay.pending)
-        let position = self.position.covering(batch)
-        batch.put(CatalogFamilies.rows, CatalogKeys.applied, position.row)
-        return Applied(
-            results: self.output.results, batch: batch, invalidations: self.output.invalidations,
-            position: position, sessionHits: self.output.sessionHits)
+        let entry = RowEntry(time: self.now, batch: batch, invalidations: self.output.invalidations)
+        return Evaluation(
+            entry: entry, payload: entry.encoded, results: self.output.results,
+            sessionHits: self.output.sessionHits)
     }
 
     /// The version of whatever the current command creates. It is unique within the slot.
     var version: VersionID {
-        VersionID(index: self.position.index, ordinal: self.ordinal, base: self.versionBase)
+        VersionID(index: self.index, ordinal: self.ordinal, base: self.versionBase)
     }
 
     /// Advances to the next version, for a command that creates several things. Check `hasVersions`
@@ -262,10 +287,8 @@ package final class OpenEntry {
     // Writes.
 
     func put(_ family: Family, _ key: [UInt8], _ value: [UInt8]) {
-        if self.command != nil {
-            do throws(FormatError) { try RowSchema.check(value, at: key, in: family) } catch {
-                self.abort(with: .refused(.invalidRow))
-            }
+        do throws(FormatError) { try RowSchema.check(value, at: key, in: family) } catch {
+            self.rejectRow()
         }
         self.write { $0.put(family, key, value) }
     }
@@ -279,8 +302,16 @@ package final class OpenEntry {
     private func write(_ change: (inout WriteBatch) -> Void) {
         var batch = WriteBatch()
         change(&batch)
+        if batch.changes.contains(where: { $0.longestKeyBytes > WriteBatch.maxKeyBytes }) {
+            self.rejectRow()
+        }
         self.overlay.append(batch)
         self.meter.remainingRows -= 1
+    }
+
+    private func rejectRow() {
+        if self.command == nil { self.hasInvalidRow = true }
+        self.abort(with: .refused(.invalidRow))
     }
 
     func invalidate(_ invalidation: Invalidation) {

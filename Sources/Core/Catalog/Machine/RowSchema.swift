@@ -4,7 +4,7 @@ package import Primitives
 internal import Wire
 
 /// The value type of every kind of row. A command that writes anything else is rolled back, because
-/// an undecodable row would stop every replica that reads it.
+/// an undecodable row would fail every command and query that reads it.
 package enum RowSchema {
     /// Validates a value by decoding it as the type that its key requires.
     ///

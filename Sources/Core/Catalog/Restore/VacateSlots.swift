@@ -24,7 +24,7 @@ package struct VacateSlots: Command {
         guard vacancy == .vacant else { return vacancy }
         var tally = try entry.view.ownedSlots()
         for case (let slot, .owned(let epoch, let base)) in known {
-            let floor = entry.position.index.rawValue + base
+            let floor = entry.index.rawValue + base
             entry.setOwnership(of: slot, .released(epoch, versionFloor: floor))
             tally.remove(slot)
         }

@@ -34,7 +34,7 @@ package struct ReleaseSlots: Command {
             case .owned(let epoch, let base):
                 // Any other epoch means that the release is from an earlier attempt.
                 guard epoch.rawValue &+ 1 == self.epoch.rawValue else { return .staleEpoch(epoch) }
-                floor = max(floor, entry.position.index.rawValue + base)
+                floor = max(floor, entry.index.rawValue + base)
             case .released(let epoch, let versionFloor):
                 if epoch != self.epoch { return .staleEpoch(epoch) }
                 floor = max(floor, versionFloor)

@@ -125,8 +125,8 @@ struct SlotRows {
     ) throws(StoreError) -> [UInt8] {
         guard row.section == SlotSection(of: ChunkRows.self) else { return value }
         var chunk: ChunkRow = try CatalogView.decode(value, of: row.section.family, row.key)
-        chunk.corrected = self.entry.position.index
-        chunk.repair?.instructedAt = self.entry.position.index
+        chunk.corrected = self.entry.index
+        chunk.repair?.instructedAt = self.entry.index
         return chunk.row
     }
 

@@ -8,7 +8,7 @@ struct Slots {
     /// Makes the group the owner of slots. New versions in them will exceed both `floor` and any
     /// version that the group created there earlier.
     func own(_ slots: SlotRange, in epoch: Epoch, above floor: UInt64) throws(StoreError) {
-        let index = self.entry.position.index.rawValue
+        let index = self.entry.index.rawValue
         let floorBase = floor >= index ? floor - index + 1 : 0
         var tally = try self.entry.view.ownedSlots()
         for number in slots.first.rawValue...slots.last.rawValue {

@@ -1,0 +1,192 @@
+import Catalog
+import ClusterClient
+import Consensus
+import IORuntime
+import OrderedStorage
+import Primitives
+import Telemetry
+
+/// Turns the commands that a group's leader receives into log entries. Confined to the `MetaNode`
+/// actor.
+///
+/// It evaluates one entry at a time in the blocking pool, against a `LogOverlay`. Commands that
+/// arrive meanwhile share the next entry. The rows are proposed only if they would get the log
+/// position for which they were evaluated; otherwise the commands are refused, and sent again.
+final class Evaluator {
+    /// Commands that must share an entry, and their caller.
+    struct Proposal {
+        let request: ProposeRequest
+        let ticket: UInt64
+        /// `nil` once the caller has been resumed.
+        var answer: UnsafeContinuation<ProposeResponse?, Never>?
+
+        mutating func refuse(_ refusal: GroupRefusal) {
+            self.answer.take()?.resume(returning: .refused(refusal))
+        }
+    }
+
+    /// The result of the work in the pool.
+    struct Outcome: Sendable {
+        /// `nil` if the overlay couldn't be built yet.
+        let evaluation: Evaluation?
+        let overlay: LogOverlay
+    }
+
+    private struct Running {
+        let position: LogPosition
+        let since: Instant
+        /// Empty if the proposals have been refused meanwhile.
+        var proposals: [Proposal]
+        var outcome: Outcome?
+    }
+
+    /// The maximum number of waiting proposals. Further ones are refused.
+    private static let maxWaiting = 16_384
+
+    private var waiting: [Proposal] = []
+    private var running: Running?
+    private var overlay = LogOverlay()
+
+    /// When the evaluation in progress began, or `nil` if there is none.
+    var runningSince: Instant? { self.running?.since }
+
+    /// Returns whether the replica may apply entries. Once another leader's entries can be among
+    /// them, they would change the state under an evaluation.
+    func allowsApplying(_ replica: RaftReplica) -> Bool {
+        self.running.map { $0.position == replica.nextPosition } ?? true
+    }
+
+    // MARK: Events
+
+    func received(_ proposal: consuming Proposal) {
+        guard self.waiting.count < Self.maxWaiting else { return proposal.refuse(.overloaded) }
+        self.waiting.append(proposal)
+    }
+
+    func evaluated(_ outcome: Outcome) { self.running?.outcome = outcome }
+
+    /// Cancels one wait. Commands that are being evaluated may still be logged.
+    func giveUp(_ ticket: UInt64) {
+        if let place = self.waiting.firstIndex(where: { $0.ticket == ticket }) {
+            self.waiting.remove(at: place).answer?.resume(returning: nil)
+        } else if let place = self.running?.proposals.firstIndex(where: { $0.ticket == ticket }) {
+            self.running?.proposals[place].answer.take()?.resume(returning: nil)
+        }
+    }
+
+    /// Refuses every proposal that isn't in the log. None of them ever will be.
+    func refuseAll(_ refusal: GroupRefusal) {
+        Self.refuse(self.running?.proposals ?? [], refusal)
+        Self.refuse(self.waiting, refusal)
+        self.running?.proposals = []
+        self.waiting = []
+    }
+
+    private static func refuse(_ proposals: some Sequence<Proposal>, _ refusal: GroupRefusal) {
+        for var proposal in proposals { proposal.refuse(refusal) }
+    }
+
+    // MARK: A turn
+
+    /// Proposes a finished evaluation, and starts the next one.
+    func advance(_ driver: GroupDriver, on meta: isolated MetaNode) {
+        if driver.isHalted || driver.isFenced {
+            self.refuseAll(.notLeader(hint: nil))
+        } else if driver.replica.role != .leader {
+            self.refuseAll(.notLeader(hint: driver.replica.leader))
+        }
+        if let running = self.running, let outcome = running.outcome {
+            self.running = nil
+            self.overlay = outcome.overlay
+            self.propose(outcome.evaluation, of: running, driver, on: meta)
+        }
+        guard self.running == nil else { return }
+        guard let position = driver.replica.nextPosition else { return self.overlay = LogOverlay() }
+        let unapplied = driver.replica.unappliedSize
+        if unapplied.count == 0 { self.overlay = LogOverlay() }
+        guard !self.waiting.isEmpty, unapplied.count < meta.settings.overlayEntries,
+            unapplied.bytes < meta.settings.overlayBytes
+        else { return }
+        self.start(at: position, driver, on: meta)
+    }
+
+    private func propose(
+        _ evaluation: Evaluation?, of running: Running, _ driver: GroupDriver,
+        on meta: isolated MetaNode
+    ) {
+        guard let evaluation, !running.proposals.isEmpty,
+            running.position == driver.replica.nextPosition
+        else { return Self.refuse(running.proposals, .overloaded) }
+        var (results, rest) = (evaluation.results[...], running.proposals[...])
+        var batch = ProposedBatch(waiters: [])
+        while let next = rest.first, next.request.commands.count <= results.count {
+            let own = Array(results.prefix(next.request.commands.count))
+            batch.waiters.append(.init(ticket: next.ticket, results: own, answer: next.answer))
+            (results, rest) = (results.dropFirst(own.count), rest.dropFirst())
+        }
+        self.waiting.insert(contentsOf: rest.filter { $0.answer != nil }, at: 0)
+        let ticket = meta.makeTicket()
+        driver.waiters.proposed(batch, ticket: ticket)
+        meta.counters.commandsProposed.add(UInt64(evaluation.results.count))
+        meta.counters.sessionHits.add(UInt64(evaluation.sessionHits))
+        meta.counters.entriesProposed.add()
+        meta.step(driver.group, .propose(payloads: [evaluation.payload], ticket: ticket))
+    }
+
+    private func start(at position: LogPosition, _ driver: GroupDriver, on meta: isolated MetaNode)
+    {
+        guard let clock = meta.clockWatch.entryTime(of: driver) else {
+            return self.refuseAll(.overloaded)
+        }
+        let proposals = self.takeProposals(driver, on: meta)
+        guard !proposals.isEmpty else { return }
+        self.running = Running(
+            position: position, since: meta.environment.now, proposals: proposals)
+        let (state, unapplied) = (driver.state, driver.replica.unappliedEntries)
+        let (requests, overlay) = (proposals.map(\.request), self.overlay)
+        meta.loop.spawn {
+            do throws(StoreError) {
+                let outcome = try await meta.environment.blocking(.metadata) {
+                    () throws(StoreError) -> Outcome in
+                    var overlay = overlay
+                    guard let reader = try overlay.reader(of: state.store, after: unapplied) else {
+                        return Outcome(evaluation: nil, overlay: overlay)
+                    }
+                    let evaluation = try state.catalog.evaluate(
+                        requests.map { $0.commands.map { CatalogCommand(reading: $0[...]) } },
+                        at: position.index, clock: clock, reading: reader)
+                    return Outcome(evaluation: evaluation, overlay: overlay)
+                }
+                meta.post(.evaluated(state.group, outcome))
+            } catch { await meta.end(.writeFailed("the state of group \(state.group)", error)) }
+        }
+    }
+
+    /// Removes the waiting proposals that fit into one entry, and refuses those among them that are
+    /// late or need more disk space.
+    private func takeProposals(_ driver: GroupDriver, on meta: isolated MetaNode) -> [Proposal] {
+        var (taken, seen) = ([Proposal](), 0)
+        var (commandCount, sizeBytes) = (0, 0)
+        for var proposal in self.waiting {
+            let request = proposal.request
+            let size = request.commands.reduce(0) { $0 + $1.count }
+            guard
+                taken.isEmpty
+                    || commandCount + request.commands.count <= meta.settings.commandsPerEntry
+                        && sizeBytes + size <= meta.settings.entryBytes
+            else { break }
+            seen += 1
+            if meta.clock.hasPassed(request.deadline) {
+                proposal.refuse(.timedOut)
+            } else if let refusal = meta.disk.refusal(of: request, on: meta) {
+                proposal.refuse(refusal)
+            } else {
+                taken.append(proposal)
+                commandCount += request.commands.count
+                sizeBytes += size
+            }
+        }
+        self.waiting.removeFirst(seen)
+        return taken
+    }
+}

@@ -1,0 +1,129 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// The payload of a Raft entry: the rows that its commands wrote when the leader evaluated them.
+///
+/// It is valid only at the log position for which it was evaluated, and is never proposed again.
+package struct RowEntry: Equatable, Sendable {
+    /// The entry's *log time*: the later of the leader's clock and the previous entry's log time.
+    package let time: Timestamp
+    package let batch: WriteBatch
+    /// The cache invalidations, in the order of the changes that caused them.
+    package let invalidations: [Invalidation]
+
+    package init(time: Timestamp, batch: WriteBatch, invalidations: [Invalidation] = []) {
+        self.time = time
+        self.batch = batch
+        self.invalidations = invalidations
+    }
+}
+
+/// A change that makes cached answers stale.
+package enum Invalidation: Equatable, Sendable {
+    /// The object's current version was replaced or deleted.
+    case object(BucketName, ObjectKey)
+    /// The bucket was created or deleted.
+    case bucket(BucketName)
+    /// The drive's contents changed.
+    case drive(BucketName)
+    /// Something that was readable in a bucket or drive, or by the user who has that name, may no
+    /// longer be: a link, session, old version, CORS rule or account has changed.
+    case access(BucketName)
+    /// A key that verifies signed URLs was removed.
+    case linkKeys
+    /// The group gained or lost these slots, so its cached answers about them must be dropped.
+    case slots(SlotRange)
+}
+
+/// The encoding: version, time, changes and invalidations. A change starts with one byte that holds
+/// its operation and its family's index.
+extension RowEntry: WireMessage {
+    private static let formatVersion: UInt8 = 5
+
+    private enum Operation: UInt8 {
+        case put = 0x00
+        case delete = 0x10
+        case deleteRange = 0x20
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.write(self.time)
+        writer.writeArray(self.batch.changes) { writer, change in
+            let family = UInt8(change.family.index)
+            switch change {
+            case .put(_, let key, let value):
+                writer.write(Operation.put.rawValue | family)
+                writer.writeBytes(key)
+                writer.writeBytes(value)
+            case .delete(_, let key):
+                writer.write(Operation.delete.rawValue | family)
+                writer.writeBytes(key)
+            case .deleteRange(_, let range):
+                writer.write(Operation.deleteRange.rawValue | family)
+                writer.writeBytes(range.start)
+                writer.writeOptional(range.end) { $0.writeBytes($1) }
+            }
+        }
+        writer.writeMessages(self.invalidations)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        self.time = try reader.readTimestamp()
+        var batch = WriteBatch()
+        for _ in 0..<(try reader.read(UInt32.self)) {
+            try Self.readChange(from: &reader, into: &batch)
+        }
+        self.batch = batch
+        self.invalidations = try reader.readMessages(
+            field: "invalidations", limit: CatalogLimits.entryBytes)
+    }
+
+    private static func readChange(
+        from reader: inout ByteReader, into batch: inout WriteBatch
+    ) throws(FormatError) {
+        func key(_ reader: inout ByteReader) throws(FormatError) -> [UInt8] {
+            Array(try reader.readBytes(field: "key", limit: WriteBatch.maxKeyBytes))
+        }
+        let tag = try reader.read(UInt8.self)
+        guard let operation = Operation(rawValue: tag & 0xf0),
+            Int(tag & 0x0f) < CatalogFamilies.all.count
+        else { throw .invalid(field: "change", offset: reader.offset - 1) }
+        let (family, first) = (CatalogFamilies.all[Int(tag & 0x0f)], try key(&reader))
+        switch operation {
+        case .put: batch.put(family, first, Array(try reader.readBytes(field: "value")))
+        case .delete: batch.delete(family, first)
+        case .deleteRange:
+            batch.delete(family, in: KeyRange(start: first, end: try reader.readOptional(key)))
+        }
+    }
+}
+
+extension Invalidation: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .object(let bucket, let key):
+            writer.write(tag: 1) { $0.write(bucket) }
+            writer.write(key)
+        case .bucket(let name): writer.write(tag: 2) { $0.write(name) }
+        case .drive(let name): writer.write(tag: 3) { $0.write(name) }
+        case .access(let name): writer.write(tag: 4) { $0.write(name) }
+        case .linkKeys: writer.write(UInt8(5))
+        case .slots(let slots): writer.write(tag: 6) { $0.write(slots) }
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        switch try reader.read(UInt8.self) {
+        case 1: self = .object(try BucketName(from: &reader), try ObjectKey(from: &reader))
+        case 2: self = .bucket(try BucketName(from: &reader))
+        case 3: self = .drive(try BucketName(from: &reader))
+        case 4: self = .access(try BucketName(from: &reader))
+        case 5: self = .linkKeys
+        case 6: self = .slots(try SlotRange(from: &reader))
+        default: throw .invalid(field: "invalidation", offset: reader.offset - 1)
+        }
+    }
+}

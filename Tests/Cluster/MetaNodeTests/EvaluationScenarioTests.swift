@@ -1,0 +1,127 @@
+import Catalog
+import CatalogNames
+import ClusterClient
+import Consensus
+import IORuntime
+import MetaNode
+import Primitives
+import SimulatedRuntime
+import Synchronization
+import Testing
+import Wire
+
+/// Leaders that have evaluated entries which are not committed. `AllocateIncarnation` counts, so
+/// each result depends on the entry before it.
+struct EvaluationScenarioTests {
+    private final class Results: Sendable {
+        let all = Mutex<[UInt64?]>([])
+    }
+
+    private static let maxEntries = UInt64(
+        MetaSettings(node: NodeID(1), directory: "", groups: [], voters: []).overlayEntries)
+
+    private static func status(
+        of machine: SimulatedNode, in world: MetaWorld
+    ) async throws -> RaftStatus? {
+        try await world.ask(machine) { await $0.meta.groupStatuses().first?.status } ?? nil
+    }
+
+    private static func leader(
+        among machines: [SimulatedNode], in world: MetaWorld
+    ) async throws -> SimulatedNode {
+        var leader: SimulatedNode?
+        try await world.waitAsync("a leader") {
+            for machine in machines
+            where try await Self.status(of: machine, in: world)?.role == .leader {
+                leader = machine
+            }
+            return leader != nil
+        }
+        return try #require(leader)
+    }
+
+    private static func allocate(_ process: MetaWorld.Process) async -> UInt64? {
+        let request = ProposeRequest(
+            group: .system, commands: [CatalogCommand(AllocateIncarnation()).encoded])
+        let outcome = await process.meta.propose(request)?.outcome(of: AllocateIncarnation.self)
+        guard case .incarnation(let number) = outcome else { return nil }
+        return number
+    }
+
+    /// Allocates through a leader, retrying until it accepts commands.
+    private static func allocate(at leader: SimulatedNode, in world: MetaWorld) async throws
+        -> UInt64
+    {
+        var number: UInt64?
+        try await world.waitAsync("an incarnation") {
+            number = try await world.ask(leader) { await Self.allocate($0) } ?? nil
+            return number != nil
+        }
+        return try #require(number)
+    }
+
+    /// Sends more commands than a leader that can't commit evaluates.
+    private static func fillOverlay(
+        of leader: SimulatedNode, in world: MetaWorld
+    ) async throws -> (results: Results, count: Int) {
+        let (process, results) = (try #require(world.process(leader)), Results())
+        let count = 600
+        for _ in 0..<count {
+            process.environment.simulatedLoops[0].spawn {
+                let number = await Self.allocate(process)
+                results.all.withLock { $0.append(number) }
+            }
+            try await world.simulator.loop.sleep(for: .milliseconds(1))
+        }
+        let status = try #require(try await Self.status(of: leader, in: world))
+        #expect(status.last.index.rawValue - status.applied.rawValue == Self.maxEntries)
+        #expect(results.all.withLock { $0.isEmpty }, "no outcome is known before the commit")
+        return (results, count)
+    }
+
+    @Test func `a leader dies with a full overlay, and its successor continues from those rows`()
+        throws
+    {
+        let world = try MetaWorld(seed: 21)
+        try world.run {
+            let leader = try await Self.leader(among: world.machines, in: world)
+            let others = world.machines.filter { $0 !== leader }
+            let first = try await Self.allocate(at: leader, in: world)
+            // The followers store the entries, but the leader doesn't learn of it.
+            for other in others {
+                world.simulator.network.clog(from: other, to: leader, for: .seconds(2))
+            }
+            _ = try await Self.fillOverlay(of: leader, in: world)
+            leader.crash()
+            let successor = try await Self.leader(among: others, in: world)
+            #expect(try await Self.allocate(at: successor, in: world) > first + Self.maxEntries)
+            world.restart(leader)
+        }
+    }
+
+    @Test func `the overwritten rows of a deposed leader are never seen, even if it leads again`()
+        throws
+    {
+        let world = try MetaWorld(seed: 22, preferredLeaders: [.system: NodeID(1)])
+        try world.run {
+            let (leader, others) = (world.machines[0], Array(world.machines[1...]))
+            _ = try await Self.leader(among: [leader], in: world)
+            let first = try await Self.allocate(at: leader, in: world)
+            world.simulator.network.isolate(leader)
+            let (results, count) = try await Self.fillOverlay(of: leader, in: world)
+            let successor = try await Self.leader(among: others, in: world)
+            #expect(try await Self.allocate(at: successor, in: world) == first + 1)
+            world.simulator.network.heal()
+            try await world.waitAsync("the old leader follows") {
+                let status = try await Self.status(of: leader, in: world)
+                return status?.role == .follower && status?.applied == status?.last.index
+            }
+            _ = try await Self.leader(among: [leader], in: world)
+            // Callers are answered when their index is used again.
+            for number in first + 2...first + 2 + Self.maxEntries {
+                try #require(try await Self.allocate(at: leader, in: world) == number)
+            }
+            #expect(results.all.withLock { $0 } == Array(repeating: nil, count: count))
+        }
+    }
+}

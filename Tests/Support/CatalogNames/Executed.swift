@@ -1,0 +1,27 @@
+package import Catalog
+package import OrderedStorage
+package import Primitives
+
+/// The effects of commands that a leader has evaluated and a replica has applied.
+package struct Executed: Equatable, Sendable {
+    package let results: [CommandResult]
+    package let sessionHits: Int
+    package let batch: WriteBatch
+    package let invalidations: [Invalidation]
+    package let position: AppliedPosition
+}
+
+extension Catalog {
+    /// Evaluates commands, and applies the encoded entry. The caller writes the batch.
+    package func execute(
+        _ commands: [CatalogCommand], at index: LogIndex, clock: Timestamp,
+        reading state: any OrderedReader
+    ) throws(StoreError) -> Executed {
+        let evaluation = try self.evaluate([commands], at: index, clock: clock, reading: state)
+        let applied = try self.apply(
+            payload: evaluation.payload, at: index, term: Term(1), reading: state)
+        return Executed(
+            results: evaluation.results, sessionHits: evaluation.sessionHits, batch: applied.batch,
+            invalidations: applied.invalidations, position: applied.position)
+    }
+}

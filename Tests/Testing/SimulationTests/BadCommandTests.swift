@@ -1,0 +1,57 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Testing
+
+/// Plants bugs in `CopyObject`, which strike after the command has written its rows.
+struct BadCommandTests {
+    private static func run(
+        with bug: CommandBug, _ scenario: @escaping @Sendable (Testbed) async throws -> Void
+    ) throws {
+        let hooks = SimulatedHooks(seed: 1, bug: nil)
+        hooks.commandBug = bug
+        try hooks.whileInstalled { try Testbed(seed: 7).run(scenario) }
+    }
+
+    /// Copies an object, checks that this fails and leaves nothing, and returns the error.
+    private static func failedCopy(
+        _ testbed: Testbed, through edge: SimulatedNode
+    ) async throws -> AccessError? {
+        let (source, target) = (try key("source"), try key("target"))
+        try await testbed.retry { await $0.put(source, bytes(100), through: edge) }
+        let reply = await testbed.client.copy(source, to: target, through: edge)
+        let survivor = try #require(testbed.cluster.running.first)
+        try await testbed.retry { await $0.put(source, bytes(200), through: survivor) }
+        #expect(try await testbed.retry { await $0.list(through: survivor) } == [source])
+        guard let reply else { return nil }
+        return #expect(throws: AccessError.self) { try reply.get() }
+    }
+
+    @Test(arguments: CommandBug.allCases.filter { $0 != .crash })
+    func `a bad command gets an error, writes nothing and stops no node`(bug: CommandBug) throws {
+        try Self.run(with: bug) { testbed in
+            let error = try await Self.failedCopy(testbed, through: testbed[0])
+            #expect(error != nil)
+            #expect(testbed.cluster.machines.allSatisfy { $0.terminations.isEmpty })
+        }
+    }
+
+    @Test func `a command that crashes its leader stops two nodes at most, and both restart`()
+        throws
+    {
+        try Self.run(with: .crash) { testbed in
+            let edge = try #require(testbed.others(than: try await testbed.leader()).last)
+            _ = try await Self.failedCopy(testbed, through: edge)
+            let crashed = testbed.cluster.machines.filter { !$0.terminations.isEmpty }
+            #expect(crashed.count == 2)
+            for machine in crashed { testbed.cluster.restart(machine) }
+            try await testbed.wait("all nodes join") { $0.cluster.running.count == 5 }
+            try await testbed.expect([try key("source"): bytes(200)])
+            #expect(testbed.cluster.machines.flatMap(\.terminations).count == 2)
+        }
+    }
+}
