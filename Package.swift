@@ -338,7 +338,7 @@ let all: [Target] = [
         "Tests/Cluster/ClusterClientTests",
         """
         CachePolicy Catalog CatalogNames ChunkProtocol ClusterClient IORuntime OrderedStorage
-        PeerTransport Placement Primitives Signing SimulatedRuntime Telemetry Wire
+        PeerTransport Placement Primitives Signing SimulatedRuntime Telemetry TestSupport Wire
         """),
     tests(
         "Tests/Cluster/MetaNodeTests",

@@ -52,6 +52,7 @@ package final class ClusterClient: Sendable {
         var nodes: [NodeRecord] = []
         var nodesVersion: UInt64 = 0
         var backup: BackupStatus?
+        var versions: VersionTable?
         /// The latest report of each edge and cache node, which only edges receive.
         var cacheReports: [NodeID: (report: CacheReport, received: Instant)] = [:]
         var nodesChanged: (@Sendable ([NodeRecord]) -> Void)?
@@ -120,6 +121,19 @@ package final class ClusterClient: Sendable {
     /// The last backup as of the last refresh, or `nil` if there has been none.
     package var backupStatus: BackupStatus? { self.state.withLock { $0.backup } }
 
+    /// The version table as of the last refresh, or `nil` before the first.
+    package var versions: VersionTable? { self.state.withLock { $0.versions } }
+
+    /// Returns whether the cluster has reached a version, so that its formats may be used. Until it
+    /// has, every call asks group 0, so that all nodes agree.
+    package func hasReached(
+        _ version: ClusterVersion, by deadline: Instant
+    ) async throws(ClusterError) -> Bool {
+        if version <= self.versions?.current ?? .first { return true }
+        try await self.refreshTables(by: deadline)
+        return version <= self.versions?.current ?? .first
+    }
+
     /// Calls `act` whenever a node joins, leaves or changes state. Call this once, before `start`.
     package func onNodesChange(_ act: @escaping @Sendable ([NodeRecord]) -> Void) {
         self.state.withLock { $0.nodesChanged = act }
@@ -164,6 +178,7 @@ package final class ClusterClient: Sendable {
         while true {
             do throws(ClusterError) {
                 try await self.refreshTables(by: self.callDeadline)
+                try await self.announceVersion()
                 try await self.obtainIncarnation()
                 break
             } catch {
@@ -178,6 +193,8 @@ package final class ClusterClient: Sendable {
                 do { try await self.loop.sleep(for: self.settings.refreshPeriod) } catch { return }
                 do throws(ClusterError) {
                     try await self.refreshTables(.leaderLocal, by: self.callDeadline)
+                    // A command of the node's previous process may have arrived late.
+                    try await self.announceVersion()
                 } catch {
                     self.counters.refreshesFailed.add()
                     await self.refreshFromAnyReplica()
@@ -195,6 +212,21 @@ package final class ClusterClient: Sendable {
         } catch {
             self.counters.refreshesFailed.add()
         }
+    }
+
+    /// Records this node's newest version in group 0, unless the cached table has it already.
+    ///
+    /// - Throws: `ClusterError.unavailable` if this node can't run at the cluster's version.
+    private func announceVersion() async throws(ClusterError) {
+        guard let supported = self.settings.supportedVersions, let table = self.versions else {
+            return
+        }
+        let refusal = ClusterError.unavailable("this node doesn't support the cluster's version")
+        guard supported.contains(table.current) else { throw refusal }
+        guard table.newest(of: self.node) != supported.upperBound else { return }
+        let outcome = try await self.submitWithoutSession(
+            SetNodeVersion(supported.upperBound, of: self.node), deadline: self.callDeadline)
+        guard outcome == .nodeVersionSet else { throw refusal }
     }
 
     private func obtainIncarnation() async throws(ClusterError) {
@@ -242,6 +274,8 @@ package final class ClusterClient: Sendable {
             if let backup = tables.backup, backup.time >= state.backup?.time ?? backup.time {
                 state.backup = backup
             }
+            let versions = tables.versions ?? VersionTable()
+            if versions.revision >= state.versions?.revision ?? 0 { state.versions = versions }
             let nodesAreNewer = tables.nodes.map { $0.version > state.nodesVersion } ?? false
             if let nodes = tables.nodes, nodesAreNewer {
                 state.nodes = nodes.records
@@ -281,6 +315,8 @@ package struct ClusterClientSettings: Sendable {
     package var callTimeout: Duration = .seconds(10)
     /// How often the tables are refreshed.
     package var refreshPeriod: Duration = .seconds(5)
+    /// The cluster versions that this node supports, or `nil` if the process isn't a node.
+    package var supportedVersions: ClosedRange<ClusterVersion>?
 
     package init(metaNodes: [NodeID]) { self.metaNodes = metaNodes }
 }

@@ -88,6 +88,11 @@ package struct HealthMonitor: Sendable {
             status.copies = layout.minCopies
             status.toleratedLosses = Self.toleratedLosses(groups, layout)
         }
+        status.clusterVersion = cluster.versions.map { table in
+            let newest = cluster.nodes.filter(\.isPeer).map { table.newest(of: $0.id) }.min()
+            return ClusterStatus.Version(
+                current: table.current.rawValue, supported: (newest ?? table.current).rawValue)
+        }
         status.caches = cluster.caches.map { ClusterStatus.Cache($0) }
         status.backup = cluster.backupStatus.map { backup in
             let maxAge = backup.interval.map { $0 * 2 } ?? Self.maxManualBackupAge

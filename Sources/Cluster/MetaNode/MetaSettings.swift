@@ -19,6 +19,8 @@ package struct MetaSettings: Sendable {
     package var preferredLeaders: [GroupID: NodeID]
     /// The initial state of a new cluster, which the groups' first leaders propose.
     package var bootstrap: Bootstrap?
+    /// The version of a new cluster.
+    package var bootstrapVersion = ClusterVersion.first
     /// The first user of a new cluster.
     package var administrator: CreateUser?
     /// Whether the previous process ended with a disk failure. States are then read in full.

@@ -13,6 +13,8 @@ package struct ClusterStatus: Codable, Equatable, Sendable {
     package var toleratedLosses: Int?
     /// The last complete backup, or `nil` if there has been none.
     package var backup: Backup?
+    /// The cluster's version, or `nil` if it is not known yet.
+    package var clusterVersion: Version?
     /// The checks that fail, in the order of `HealthCheck`.
     package var problems: [HealthProblem] = []
 
@@ -64,6 +66,17 @@ package struct ClusterStatus: Codable, Equatable, Sendable {
         }
 
         var majority: Int { self.voters.count / 2 + 1 }
+    }
+
+    package struct Version: Codable, Equatable, Sendable {
+        package let current: UInt16
+        /// The newest version that every node supports.
+        package let supported: UInt16
+
+        package init(current: UInt16, supported: UInt16) {
+            self.current = current
+            self.supported = supported
+        }
     }
 
     package struct Backup: Codable, Equatable, Sendable {

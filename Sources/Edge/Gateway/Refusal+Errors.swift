@@ -109,6 +109,10 @@ extension Refusal {
         case .source(let error): self.init(of: error)
         case .unavailable(let reason): self.init(.unavailable, cause: reason)
         case .overloaded: self.init(.overloaded)
+        case .upgradeRequired(let version):
+            self.init(
+                .notImplemented,
+                "This needs cluster version \(version). Ask the operator to confirm the upgrade")
         case .quotaExceeded: self.init(.quotaExceeded)
         case .diskFull(let reason): self.init(.diskFull, cause: reason)
         case .unreadable(let reason): self.init(.unavailable, cause: reason)

@@ -12,6 +12,7 @@ extension AccessError: CustomStringConvertible {
         case .forbidden: "permission denied"
         case .unusablePath(let reason): "invalid path: \(reason)"
         case .locked: "the file or its folder is locked"
+        case .upgradeRequired(let version): "this needs cluster version \(version)"
         case .encodedContent: "drives do not accept a Content-Encoding"
         case .bodyMismatch(let digest): "the body does not match its \(digest.rawValue)"
         case .bodyIncomplete: "the body does not match its stated length"

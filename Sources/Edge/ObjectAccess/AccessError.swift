@@ -42,6 +42,8 @@ package enum AccessError: Error, Equatable, Sendable {
     case unreadable(String)
     /// The node's upload memory is exhausted, and none was released before the deadline.
     case overloaded
+    /// The feature needs this cluster version, which the operator has not confirmed yet.
+    case upgradeRequired(ClusterVersion)
     /// The command may or may not have been applied.
     case outcomeUnknown(String)
     /// An internal error: the state violates an invariant.

@@ -63,6 +63,22 @@ package struct Metadata: Sendable {
         }
     }
 
+    /// Returns whether the cluster has reached a version, so that its formats may be used.
+    package func hasReached(
+        _ version: ClusterVersion, deadline: Instant
+    ) async throws(AccessError) -> Bool {
+        try await self.mappingErrors { () throws(ClusterError) in
+            try await self.cluster.hasReached(version, by: deadline)
+        }
+    }
+
+    /// Throws `.upgradeRequired` unless the cluster has reached a version.
+    package func require(_ version: ClusterVersion, deadline: Instant) async throws(AccessError) {
+        guard try await self.hasReached(version, deadline: deadline) else {
+            throw .upgradeRequired(version)
+        }
+    }
+
     /// Runs a cluster call and converts its error to an `AccessError`.
     package func mappingErrors<Value>(
         _ ask: () async throws(ClusterError) -> Value

@@ -24,6 +24,11 @@ extension S3Route {
             .bucket(.get, "tagging", "GetBucketTagging", BucketTaggingOperations.get),
             .bucket(.put, "tagging", "PutBucketTagging", BucketTaggingOperations.put),
             .bucket(.delete, "tagging", "DeleteBucketTagging", BucketTaggingOperations.delete),
+            .bucket(.get, "publicAccessBlock", "GetPublicAccessBlock", PublicAccessOperations.get),
+            .bucket(.put, "publicAccessBlock", "PutPublicAccessBlock", PublicAccessOperations.put),
+            .bucket(
+                .delete, "publicAccessBlock", "DeletePublicAccessBlock",
+                PublicAccessOperations.delete),
             .bucket(.get, "acl", "GetBucketAcl", ACLOperations.get),
             .bucket(.put, "acl", "PutBucketAcl", ACLOperations.put),
 

@@ -162,6 +162,23 @@ package struct ClusterOperator: Sendable {
         throw .refused("too many nodes are being added concurrently; try again")
     }
 
+    /// Raises the cluster's version to the newest that this program supports.
+    ///
+    /// - Returns: The cluster's version.
+    /// - Throws: `OperatorError.refused` with the nodes that last ran an older release.
+    package func confirmUpgrade() async throws(OperatorError) -> ClusterVersion {
+        _ = try await self.nodes()
+        let newest = ClusterVersion.supported.upperBound
+        switch try await self.proposeToSystem(RaiseClusterVersion(to: newest)) {
+        case .clusterVersion(let version): return version
+        case .nodesBehind(let nodes):
+            let names = nodes.map { "node \($0)" }.joined(separator: ", ")
+            throw .refused(
+                "cluster version \(newest) is not supported by \(names); start the new release "
+                    + "on every node, or remove those that are lost")
+        }
+    }
+
     /// The fewest voters that can tolerate a failure.
     private static let minVoters = 3
 

@@ -45,13 +45,17 @@ package final class Node: Sendable {
     /// Returns as soon as the node is reachable. The cluster may not have a quorum yet.
     ///
     /// - Throws: `NodeError` if the data directory is missing, damaged, in use or belongs to
-    ///   another node, or if a port is taken.
+    ///   another node, if a port is taken, or if this release is too old for the data.
     package static func start(
         _ identity: NodeIdentity, _ options: NodeOptions, security: NodeSecurity,
         in environment: any Environment, stores: any StoreFactory
     ) async throws(NodeError) -> Node {
-        let node = try await Node(
-            NodeStartup(identity, options, security: security, in: environment, stores: stores))
+        let startup = NodeStartup(
+            identity, options, security: security, in: environment, stores: stores)
+        let versions = VersionGuard(startup: startup)
+        let saved = try await versions.checkSavedVersion()
+        let node = try await Node(startup)
+        node.loop.spawn { await versions.follow(node.cluster, from: saved) }
         node.loop.spawn { await node.joinCluster() }
         node.janitor?.start()
         node.status.start()

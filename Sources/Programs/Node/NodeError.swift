@@ -1,3 +1,4 @@
+import Catalog
 import IORuntime
 import Primitives
 
@@ -19,6 +20,8 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
     /// `option` is the setting that chooses the listener's address.
     case cannotListen(option: String, StreamError)
     case cannotJoin(String)
+    /// This release can't run at the cluster's version.
+    case unsupportedVersion(ClusterVersion, supported: ClosedRange<ClusterVersion>)
     case store(String)
     /// The process terminated during startup.
     case stopped(String)
@@ -54,6 +57,10 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
                 + "another port with \(option)"
         case .cannotListen(let option, let error): "cannot listen: \(error); check \(option)"
         case .cannotJoin(let reason): "cannot join the cluster: \(reason)"
+        case .unsupportedVersion(let version, let supported):
+            "the cluster has version \(version), but this release supports only versions "
+                + "\(supported.lowerBound) to \(supported.upperBound). Install the release that "
+                + "the other nodes run (see `holdfast help upgrade`)"
         case .store(let reason) where reason.contains("While lock file"):
             "the data directory is in use by another process: \(reason)"
         case .store(let reason): "cannot open the node's storage: \(reason)"

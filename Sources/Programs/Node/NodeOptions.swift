@@ -1,4 +1,5 @@
 import Backup
+import Catalog
 import ChunkProtocol
 import EdgeNode
 import MetaNode
@@ -23,6 +24,8 @@ package struct NodeOptions: Sendable {
     /// one store and read large objects 10 % faster, and serve them from memory 40 % faster.
     package var threadCount = 2
     package var logLevel = LogLevel.info
+    /// The newest cluster version that the node supports. Tests lower it to get an older release.
+    package var maxClusterVersion = ClusterVersion.supported.upperBound.rawValue
     package var addresses = AddressSettings()
     package var edge = EdgeSettings()
     package var access = ObjectAccessSettings()
@@ -43,6 +46,10 @@ package struct NodeOptions: Sendable {
     package init(identityDirectory: String, dataDirectory: String) {
         self.identityDirectory = identityDirectory
         self.dataDirectory = dataDirectory
+    }
+
+    var supportedVersions: ClosedRange<ClusterVersion> {
+        ClusterVersion.supported.lowerBound...ClusterVersion(self.maxClusterVersion)
     }
 
     /// Applies every setting of `NodeSetting.all` that `sources` has a value for.

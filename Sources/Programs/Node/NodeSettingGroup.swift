@@ -1,4 +1,5 @@
 import Backup
+import Catalog
 import EdgeNode
 import HTTPTransport
 import MetaNode
@@ -24,6 +25,12 @@ package struct NodeSettingGroup: Sendable {
     private static let upToAYear: ClosedRange<Int64> = 1...365 * 86_400
     private static let upToAWeek: ClosedRange<Int64> = 1...7 * 86_400
 
+    private static let clusterVersions = ClosedRange(
+        uncheckedBounds: (
+            Int(ClusterVersion.supported.lowerBound.rawValue),
+            Int(ClusterVersion.supported.upperBound.rawValue)
+        ))
+
     package static let general = Self(
         topic: "server", title: "General",
         settings: [
@@ -31,6 +38,9 @@ package struct NodeSettingGroup: Sendable {
                 "threads", 1...64, \.threadCount,
                 "Event loop threads. The default is capped at the number of processors."),
             .logLevel("log-level", \.logLevel, "The minimum severity of log lines."),
+            .count(
+                "max-cluster-version", Self.clusterVersions, \.maxClusterVersion,
+                "For tests: act like an older release that supports no later version."),
         ])
 
     private static let addresses = Self(

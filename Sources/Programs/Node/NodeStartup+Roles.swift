@@ -33,6 +33,7 @@ extension NodeStartup {
             preferredLeaders: Dictionary(preferred, uniquingKeysWith: { first, _ in first }),
             bootstrap: self.identity.bootstrap)
         settings.administrator = self.identity.administrator
+        settings.bootstrapVersion = self.options.supportedVersions.upperBound
         settings.isAfterDiskFailure = isAfterDiskFailure
         settings.log = self.options.log
         settings.sweep = self.options.sweep

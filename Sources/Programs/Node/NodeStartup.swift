@@ -114,8 +114,10 @@ struct NodeStartup: Sendable {
 
     func makeClusterClient(_ peers: PeerConnections) -> ClusterClient {
         let contacts = self.security.known.contacts(besides: self.configuration)
+        var settings = ClusterClientSettings(metaNodes: contacts)
+        settings.supportedVersions = self.options.supportedVersions
         return ClusterClient(
-            ClusterClientSettings(metaNodes: contacts), node: self.configuration.node,
+            settings, node: self.configuration.node,
             environment: self.environment, loop: self.loop, peers: peers, registry: self.registry)
     }
 

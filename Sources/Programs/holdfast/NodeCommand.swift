@@ -3,7 +3,7 @@ import Settings
 /// `holdfast node`: manages the membership of a running cluster.
 enum NodeCommand {
     static let subcommand = Subcommand(
-        name: "node", summary: "add and remove nodes; manage their caches",
+        name: "node", summary: "add, remove and upgrade nodes; manage their caches",
         help: MembershipCommand.help, verbs: MembershipCommand.verbs,
         parser: OptionParser(
             flags: MembershipCommand.flags, values: MembershipCommand.values + ["admin"],

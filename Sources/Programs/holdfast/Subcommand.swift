@@ -48,6 +48,7 @@ struct Subcommand: Sendable {
         InitCommand.subcommand,
         NodeCommand.subcommand,
         CacheCommand.subcommand,
+        UpgradeCommand.subcommand,
         LayoutCommand.subcommand,
         SlotsCommand.subcommand,
         KeyCommand.subcommand,

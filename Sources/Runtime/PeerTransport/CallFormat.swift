@@ -7,10 +7,9 @@ import Wire
 /// version UInt16 · lane UInt8 · sender UInt32 · addressee UInt32 · cluster 16 bytes ·
 /// the sender's address in UTF-8, which may be empty
 struct Hello: WireMessage, Equatable {
-    /// The protocol version. Increase it in any release that changes a message or the effect of a
-    /// logged command. Nodes that would interpret a log differently must not share it, so different
-    /// versions refuse to connect.
-    static let currentVersion: UInt16 = 3
+    /// The version of the transport. Different ones refuse to connect, so it doesn't change with
+    /// releases: new messages and formats are introduced by a `ClusterVersion`.
+    static let currentVersion: UInt16 = 4
 
     var version = Self.currentVersion
     var lane: Lane

@@ -230,7 +230,8 @@ extension AccessError {
         case .outcomeUnknown: .unknown
         case .noSuchBucket, .noSuchKey, .noSuchVersion, .isDeleteMarker, .noSuchUpload,
             .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .bodyMismatch,
-            .bodyIncomplete, .bodyTooLarge, .source, .unusablePath, .quotaExceeded, .encodedContent,
+            .bodyIncomplete, .bodyTooLarge, .source, .unusablePath, .quotaExceeded,
+            .upgradeRequired, .encodedContent,
             .locked, .broken:
             .unexpected
         }

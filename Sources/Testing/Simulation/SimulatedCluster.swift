@@ -38,6 +38,8 @@ package final class SimulatedCluster: Sendable {
         let machine: SimulatedNode
         var identity: NodeIdentity
         var process: Process?
+        /// The installed release, if it differs from the one in the settings.
+        var release: ClusterVersion?
     }
 
     /// A node's current process.
@@ -108,6 +110,11 @@ package final class SimulatedCluster: Sendable {
         }
     }
 
+    /// Installs the release whose newest version this is. It runs from the node's next start.
+    package func install(_ release: ClusterVersion, on machine: SimulatedNode) {
+        self.change(machine) { $0.release = release }
+    }
+
     private func change(_ machine: SimulatedNode, _ edit: (inout Member) -> Void) {
         self.members.withLock { members in
             guard let index = members.firstIndex(where: { $0.machine === machine }) else { return }
@@ -160,8 +167,10 @@ package final class SimulatedCluster: Sendable {
     }
 
     private func runNode(_ machine: SimulatedNode, in environment: SimulatedEnvironment) async {
-        guard let identity = self.member(on: machine)?.identity else { return }
-        let (options, security) = (self.nodeOptions, self.security(of: identity))
+        guard let member = self.member(on: machine) else { return }
+        let (identity, security) = (member.identity, self.security(of: member.identity))
+        var options = self.nodeOptions
+        options.maxClusterVersion = (member.release ?? self.settings.release).rawValue
         let started: Result<Node, NodeError>
         do throws(NodeError) {
             started = .success(
@@ -283,7 +292,8 @@ extension NodeError {
     fileprivate var isTransient: Bool {
         switch self {
         case .file, .store, .cannotListen, .stopped: true
-        case .identity, .cannotJoin, .foreignData, .dataGone, .notMounted, .damaged, .diskFailing:
+        case .identity, .cannotJoin, .foreignData, .dataGone, .notMounted, .damaged, .diskFailing,
+            .unsupportedVersion:
             false
         }
     }
@@ -297,6 +307,8 @@ package struct SimulatedClusterSettings: Sendable {
     package var hasSpareVoters = false
     /// Whether certificates state roles. Those of earlier releases don't.
     package var certifiesRoles = true
+    /// The newest cluster version that the nodes support, until `install` changes it.
+    package var release = ClusterVersion.supported.upperBound
     package var zones = ["a", "a", "b", "b", "c"]
     /// The buckets that clients will create. Only their slots are assigned to groups, because
     /// 65,536 rows on every replica would dominate a short run.

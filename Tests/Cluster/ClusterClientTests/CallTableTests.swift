@@ -47,7 +47,7 @@ import Wire
         #expect(
             Self.commands(of: Self.store) == [
                 "AllocateIncarnation", "ConfirmCopies", "ConfirmDeletions", "MarkChunksForDeletion",
-                "ReportBadCopy", "SetNodeAddress",
+                "ReportBadCopy", "SetNodeAddress", "SetNodeVersion",
             ])
         #expect(
             Self.queries(of: Self.store) == [
@@ -76,7 +76,7 @@ import Wire
         #expect(Self.commands(of: nodes) == names { $0 != .leader && $0 != .operator })
         let operators = names { $0 == .edge || $0 == .operator }
             .union(["ClearImport", "ImportRows", "AdoptSlots", "SetBackupLease", "RecordBackup"])
-            .union(["AllocateIncarnation", "SetNodeAddress"])
+            .union(["AllocateIncarnation", "SetNodeAddress", "SetNodeVersion"])
         #expect(Self.commands(of: Self.operator) == operators)
         #expect(Self.queries(of: nodes).count == QueryTable.queries.count)
     }

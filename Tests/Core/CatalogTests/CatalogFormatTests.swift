@@ -51,6 +51,8 @@ import Wire
             .finishBootstrap, .registerNode(bootstrap.nodes[0]), .allocateIncarnation,
             AnyCommand(SetEdgePorts(EdgePorts(http: 80, https: 443), of: bootstrap.nodes[0].id)),
             AnyCommand(SetNodeAddress("files.example.com:9201", of: bootstrap.nodes[0].id)),
+            AnyCommand(SetNodeVersion(ClusterVersion(2), of: bootstrap.nodes[0].id)),
+            AnyCommand(RaiseClusterVersion(to: ClusterVersion(2))),
             .setLayout(SetLayout(expected: .none, layout: bootstrap.layout)),
             .setGroupTable(SetGroupTable(expected: 0, table: bootstrap.groupTable)),
             .addLinkKey(bootstrap.linkKey), .removeLinkKey(id: "link-1"),
@@ -71,8 +73,7 @@ import Wire
             .retireMasterKey(
                 RetireMasterKey(key: MasterKeyTests.masterKey(6), tableVersion: 9)),
         ] + BackupTests.operations + EnrollmentTests.operations + DeletionFormatTests.operations
-            + RepairTests.operations
-            + RestoreTests.operations
+            + RepairTests.operations + RestoreTests.operations
             + SlotMoveFormatTests.operations + VersionSamples.operations + DriveSamples.operations
     }
 
@@ -203,7 +204,7 @@ import Wire
                 Cluster(
                     id: bootstrap.cluster, created: Timestamp(milliseconds: 1),
                     firstAccessKey: bootstrap.firstAccessKey)),
-            .tables(ClusterTables()),
+            .tables(ClusterTables()), .tables(ClusterTables(versions: VersionTable())),
             .tables(
                 ClusterTables(
                     layout: bootstrap.layout, groupTable: bootstrap.groupTable,

@@ -241,7 +241,7 @@ import Wire
 }
 
 extension CatalogGroup {
-    fileprivate func decide<C: Command>(_ command: C) throws -> C.Outcome {
+    func decide<C: Command>(_ command: C) throws -> C.Outcome {
         try unwrap(try self.apply(operation: AnyCommand(command))).outcome(of: C.self)
     }
 }

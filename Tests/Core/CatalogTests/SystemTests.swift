@@ -60,6 +60,22 @@ import Wire
         #expect(try group.view.node(node.id)?.address == (isSet ? address : node.address))
     }
 
+    @Test func `the version rises only when all nodes support it, and never falls`() throws {
+        let group = CatalogGroup(.system)
+        let bootstrap = try Self.bootstrap()
+        try group.apply(operation: .bootstrap(bootstrap))
+        try group.apply(operation: .allocateIncarnation)
+        let (nodes, next) = (bootstrap.nodes.map(\.id), ClusterVersion(2))
+        #expect(try group.decide(RaiseClusterVersion(to: next)) == .nodesBehind(nodes))
+        for node in nodes { _ = try group.decide(SetNodeVersion(next, of: node)) }
+        #expect(try group.decide(SetNodeVersion(.first, of: nodes[0])) == .nodeVersionSet)
+        #expect(try group.decide(RaiseClusterVersion(to: next)) == .nodesBehind([nodes[0]]))
+        try group.apply(operation: .registerNode(bootstrap.nodes[0].with(.removed)))
+        #expect(try group.decide(RaiseClusterVersion(to: next)) == .clusterVersion(next))
+        #expect(try group.decide(RaiseClusterVersion(to: .first)) == .clusterVersion(next))
+        #expect(try group.decide(SetNodeVersion(.first, of: nodes[1])) == .nodeVersionRefused)
+    }
+
     @Test func `a cluster is bootstrapped once`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
@@ -89,7 +105,7 @@ import Wire
         var known = TableVersions(
             layout: bootstrap.layout.version, groupTable: bootstrap.groupTable.version, nodes: 1)
         #expect(try group.view.answer(.tables(known: known)) == .tables(ClusterTables()))
-        #expect(CatalogAnswer.tables(ClusterTables()).encoded.count == 6)
+        #expect(CatalogAnswer.tables(ClusterTables()).encoded.count == 7)
 
         // Registering an identical record isn't a change.
         try group.apply(operation: .registerNode(bootstrap.nodes[0]))

@@ -1,5 +1,7 @@
+import Catalog
 import HTTPSyntax
 import SimulatedAPI
+import Simulation
 import Testing
 
 @Suite struct BucketOperationTests {
@@ -64,6 +66,29 @@ import Testing
                 "<Tagging><TagSet>\(team)\(team)</TagSet></Tagging>")
             try await s3.expect(204, "DELETE ?tagging")
             try await other.expectError(404, "NoSuchTagSet", "GET ?tagging")
+        }
+    }
+
+    @Test(arguments: [ClusterVersion.first, .publicAccessBlock])
+    func `public access options can be turned off from cluster version 2`(
+        version: ClusterVersion
+    ) throws {
+        var settings = SimulatedClusterSettings()
+        settings.release = version
+        try S3Client.run(settings) { s3, other in
+            let (put, get) = ("PUT ?publicAccessBlock", "GET ?publicAccessBlock")
+            let document =
+                "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls>"
+                + "</PublicAccessBlockConfiguration>"
+            if version == .first {
+                try await s3.expectError(501, "NotImplemented", put, document)
+            } else {
+                try await s3.expect(200, put, document)
+                try await other.expect(200, get)
+                    .hasXML(["BlockPublicAcls": ["true"], "BlockPublicPolicy": ["false"]])
+            }
+            try await s3.expect(204, "DELETE ?publicAccessBlock")
+            try await other.expect(200, get).hasXML(["BlockPublicPolicy": ["true"]])
         }
     }
 

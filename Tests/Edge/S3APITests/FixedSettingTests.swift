@@ -10,12 +10,6 @@ import Testing
         return code { () throws(S3Refusal) in try setting.check(Array(document.utf8)) }
     }
 
-    private static func publicAccess(_ last: String) -> String {
-        let names = ["BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy"]
-        let blocks = names.map { "<\($0)>true</\($0)>" }.joined()
-        return "<PublicAccessBlockConfiguration>\(blocks)\(last)</PublicAccessBlockConfiguration>"
-    }
-
     private static func encryption(_ algorithm: String) -> String {
         "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>"
             + "<SSEAlgorithm>\(algorithm)</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule>"
@@ -29,15 +23,6 @@ import Testing
     @Test(arguments: [
         ("PutBucketOwnershipControls", ownership("BucketOwnerEnforced"), nil),
         ("PutBucketOwnershipControls", ownership("ObjectWriter"), "NotImplemented"),
-        (
-            "PutPublicAccessBlock",
-            publicAccess("<RestrictPublicBuckets>true</RestrictPublicBuckets>"), nil
-        ),
-        (
-            "PutPublicAccessBlock",
-            publicAccess("<RestrictPublicBuckets>false</RestrictPublicBuckets>"), "NotImplemented"
-        ),
-        ("PutPublicAccessBlock", publicAccess(""), "NotImplemented"),
         ("PutBucketEncryption", encryption("AES256"), nil),
         ("PutBucketEncryption", encryption("aws:kms"), "NotImplemented"),
         ("PutObjectTagging", "<Tagging><TagSet/></Tagging>", nil),

@@ -89,6 +89,12 @@ package struct StatusTable: Sendable {
         }
         let age = status.backup.map { TransferText.span(seconds: $0.ageSeconds) + " ago" }
         lines.append("last backup: " + (age ?? "never; see holdfast help backup"))
+        if let version = status.clusterVersion {
+            let advice = "; all nodes support \(version.supported), see holdfast help upgrade"
+            lines.append(
+                "cluster version: \(version.current)"
+                    + (version.supported > version.current ? advice : ""))
+        }
         let versions = Set(status.reports.map(\.version))
         let running = versions.count == 1 ? versions.map { ", running \($0)" }.joined() : ""
         return lines + self.masterKeyLines + [

@@ -33,7 +33,8 @@ struct BootstrapEntry: Sendable {
 
     private func proposeOnce(through meta: MetaNode) async {
         let random = meta.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-        let commands = self.operations(random: random).map { CatalogCommand(operation: $0).encoded }
+        let commands = self.operations(random: random, version: meta.settings.bootstrapVersion)
+            .map { CatalogCommand(operation: $0).encoded }
         let answer = await meta.propose(ProposeRequest(group: self.group, commands: commands))
         switch answer {
         case .applied(_, let results):
@@ -53,12 +54,14 @@ struct BootstrapEntry: Sendable {
         }
     }
 
-    private func operations(random: UInt64) -> [AnyCommand] {
+    private func operations(random: UInt64, version: ClusterVersion) -> [AnyCommand] {
         // The first access key and user are created in the same entry as their group's slots, so
         // group 0 need not keep them.
         guard self.group != .system else {
             return [
                 AnyCommand(self.bootstrap), AnyCommand(FinishBootstrap()),
+                // Only a cluster without incarnations takes a version without asking its nodes.
+                AnyCommand(RaiseClusterVersion(to: version)),
                 AnyCommand(SeedIncarnations(random: random)),
             ]
         }

@@ -14,6 +14,16 @@ package enum BucketSetting: UInt8, CaseIterable, Sendable {
     /// The retention period during which new versions can't be deleted (Amazon S3, "S3 Object
     /// Lock").
     case objectLock = 3
+    /// Amazon S3, "Blocking public access to your Amazon S3 storage".
+    case publicAccessBlock = 4
+
+    /// The cluster version that introduced the setting. Older releases can't decode it.
+    package var since: ClusterVersion {
+        switch self {
+        case .policy, .tags, .objectLock: .first
+        case .publicAccessBlock: .publicAccessBlock
+        }
+    }
 }
 
 /// Bucket settings, which the catalog treats as opaque bytes.

@@ -18,6 +18,7 @@ package enum CatalogKeys {
         case configuration = 0x09
         case nodesVersion = 0x0a
         case repairLedger = 0x0b
+        case versionTable = 0x0c
         case node = 0x10
         case linkKey = 0x11
         case enrollment = 0x12
@@ -475,24 +476,5 @@ package enum CatalogKeys {
         writer.write(kind.rawValue)
         body(&writer)
         return writer.key
-    }
-}
-
-extension KeyReader {
-    /// Reads slot ‖ bucket.
-    mutating func readBucketPrefix() throws(FormatError) -> BucketName {
-        let slot = Slot(rawValue: try self.read())
-        let text = try self.readEscaped(field: "bucket name")
-        guard let bucket = BucketName(String(decoding: text, as: UTF8.self)), bucket.slot == slot
-        else { throw .invalid(field: "bucket name", offset: 0) }
-        return bucket
-    }
-}
-
-extension KeyWriter {
-    /// Writes slot ‖ bucket.
-    mutating func write(bucketPrefix bucket: BucketName) {
-        self.write(bucket.slot.rawValue)
-        self.writeEscaped(bucket.text.utf8)
     }
 }

@@ -146,6 +146,8 @@ package enum CommandTable {
         EnrollNode.self,
         SetEdgePorts.self,
         SetNodeAddress.self,
+        SetNodeVersion.self,
+        RaiseClusterVersion.self,
         AllocateIncarnation.self,
         SetLayout.self,
         SetGroupTable.self,

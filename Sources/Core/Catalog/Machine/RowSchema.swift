@@ -39,6 +39,7 @@ package enum RowSchema {
         .groupTable: GroupTable.self,
         .masterKeys: MasterKeys.self,
         .repairLedger: RepairLedger.self,
+        .versionTable: VersionTable.self,
         .node: NodeRecord.self,
         .enrollment: Enrollment.self,
         .linkKey: LinkKey.self,
@@ -60,7 +61,7 @@ package enum RowSchema {
         case .manifestReferences, .nullVersion: StoredCount.self
         case .applied, .cluster, .layout, .groupTable, .masterKeys, .repairLedger, .node,
             .enrollment, .linkKey, .backupStatus, .backupLease, .session, .result, .slot,
-            .slotImport, .slotDrop, .restore, .ownedSlots:
+            .slotImport, .slotDrop, .restore, .ownedSlots, .versionTable:
             self.groupRows[kind]
         case .bucket: Bucket.self
         case .accessKey: AccessKey.self

@@ -35,11 +35,14 @@ package struct ClusterTables: Equatable, Sendable {
     package let nodes: Nodes?
     /// The last backup, or `nil` if there has been none. It is small, and in every answer.
     package let backup: BackupStatus?
+    /// The version table, or `nil` if group 0 has none. It is also in every answer.
+    package let versions: VersionTable?
 
     package init(
         layout: Layout? = nil, groupTable: GroupTable? = nil, nodes: Nodes? = nil,
-        backup: BackupStatus? = nil
+        backup: BackupStatus? = nil, versions: VersionTable? = nil
     ) {
+        self.versions = versions
         self.backup = backup
         self.layout = layout
         self.groupTable = groupTable
@@ -70,6 +73,7 @@ extension ClusterTables: WireMessage {
         writer.writeOptionalMessage(self.groupTable)
         writer.writeOptionalMessage(self.nodes)
         writer.writeOptionalMessage(self.backup)
+        writer.writeOptionalMessage(self.versions)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -77,7 +81,8 @@ extension ClusterTables: WireMessage {
         self.init(
             layout: try reader.readOptionalMessage(),
             groupTable: try reader.readOptionalMessage(),
-            nodes: try reader.readOptionalMessage(), backup: try reader.readOptionalMessage())
+            nodes: try reader.readOptionalMessage(), backup: try reader.readOptionalMessage(),
+            versions: try reader.readOptionalMessage())
     }
 }
 

@@ -29,7 +29,7 @@ package struct TablesQuery: Query {
                 groupTable: table.version > self.known.groupTable ? table : nil,
                 nodes: version > self.known.nodes
                     ? ClusterTables.Nodes(version: version, records: try view.nodes()) : nil,
-                backup: try view.backupStatus()))
+                backup: try view.backupStatus(), versions: try VersionTable.stored(in: view)))
     }
 }
 

@@ -12,6 +12,9 @@ extension Buckets {
     package func setting(
         _ setting: BucketSetting, of bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> [UInt8]? {
+        guard try await self.metadata.hasReached(setting.since, deadline: deadline) else {
+            return nil
+        }
         let query = BucketSettingQuery(setting, of: bucket)
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(let value): return value
@@ -24,10 +27,14 @@ extension Buckets {
     ///
     /// - Parameter value: At most `CatalogLimits.bucketSettingBytes`, or `nil` to remove the
     ///   setting.
-    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist, or `.upgradeRequired`.
     package func setSetting(
         _ setting: BucketSetting, of bucket: BucketName, to value: [UInt8]?, deadline: Instant
     ) async throws(AccessError) {
+        if value == nil, try await !self.metadata.hasReached(setting.since, deadline: deadline) {
+            return
+        }
+        try await self.metadata.require(setting.since, deadline: deadline)
         let set = SetBucketSetting(bucket: bucket, setting: setting, value: value)
         switch try await self.metadata.submit(set, deadline: deadline) {
         case .bucketSettingSet: return

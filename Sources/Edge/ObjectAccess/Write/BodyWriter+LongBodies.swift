@@ -49,7 +49,7 @@ extension BodyWriter {
             case .outcomeUnknown, .broken, .noSuchBucket, .noSuchKey, .noSuchVersion,
                 .isDeleteMarker, .noSuchUpload,
                 .bucketNotEmpty, .bucketTaken, .preconditionFailed, .unusablePath,
-                .encodedContent, .locked,
+                .encodedContent, .locked, .upgradeRequired,
                 .bodyMismatch,
                 .bodyIncomplete, .bodyTooLarge, .source, .unreadable, .quotaExceeded:
                 break

@@ -100,21 +100,6 @@ extension FixedSetting {
             parameter: "policyStatus", name: "BucketPolicyStatus",
             value: .none(.noSuchBucketPolicy), mayBeDeleted: false),
         FixedSetting(
-            parameter: "publicAccessBlock", name: "PublicAccessBlock",
-            value: Self.document("PublicAccessBlockConfiguration") { xml in
-                xml.element("BlockPublicAcls", true)
-                xml.element("IgnorePublicAcls", true)
-                xml.element("BlockPublicPolicy", true)
-                xml.element("RestrictPublicBuckets", true)
-            },
-            accepts: { root in
-                root.name == "PublicAccessBlockConfiguration"
-                    && [
-                        "BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy",
-                        "RestrictPublicBuckets",
-                    ].allSatisfy { root.first($0)?.text.lowercased() == "true" }
-            }),
-        FixedSetting(
             parameter: "ownershipControls", name: "BucketOwnershipControls",
             value: Self.document("OwnershipControls") { xml in
                 xml.element("Rule") { $0.element("ObjectOwnership", "BucketOwnerEnforced") }

@@ -1,0 +1,34 @@
+package import Primitives
+internal import Wire
+
+/// The set of stored and wire formats that a cluster may use, like CockroachDB's cluster version.
+///
+/// A release writes nothing that belongs to a later version than the cluster's, so it can run
+/// beside its predecessor, and be replaced by it. The version rises when the operator confirms an
+/// upgrade, and never falls. CONTRIBUTING.md explains how to add one.
+package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConvertible {
+    /// The formats of the first release.
+    package static let first = Self(1)
+    /// Adds `BucketSetting.publicAccessBlock`.
+    package static let publicAccessBlock = Self(2)
+
+    /// The versions of a cluster in which this release can run.
+    package static let supported = Self.first...Self.publicAccessBlock
+    /// The release that introduced the newest version. Once it is published, that can't change.
+    package static let newestRelease = "0.1.0"
+
+    package let rawValue: UInt16
+
+    package init(_ rawValue: UInt16) { self.rawValue = rawValue }
+
+    package var description: String { "\(self.rawValue)" }
+
+    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+}
+
+extension ClusterVersion: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
+
+    /// Reads any number, because a node must be able to learn that it is too old.
+    package init(from reader: inout ByteReader) throws(FormatError) { self.init(try reader.read()) }
+}

@@ -1,0 +1,52 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Records the newest cluster version that a node supports. Only that node may propose it.
+///
+/// The log orders it with `RaiseClusterVersion`: a node that goes back to an older release either
+/// blocks the upgrade or is refused.
+package struct SetNodeVersion: Command {
+    package static let rules = CommandRules(
+        tag: 240, scope: .systemGroup, proposer: nil, isIdempotent: true)
+
+    package let node: NodeID
+    package let newest: ClusterVersion
+
+    package init(_ newest: ClusterVersion, of node: NodeID) {
+        self.node = node
+        self.newest = newest
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case nodeVersionSet = 240
+        /// The cluster's version is later, or the node is unknown, removed or a cache node.
+        case nodeVersionRefused = 241
+    }
+
+    package var proposer: CommandProposer { .node(self.node) }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        var table = try VersionTable.stored(in: entry.view) ?? VersionTable()
+        let peers = Set(try entry.view.nodes().filter(\.isPeer).map(\.id))
+        guard self.newest >= table.current, peers.contains(self.node) else {
+            return .nodeVersionRefused
+        }
+        table.nodes = table.nodes.filter { peers.contains($0.key) }
+        table.nodes[self.node] = self.newest
+        table.write(to: entry)
+        return .nodeVersionSet
+    }
+}
+
+extension SetNodeVersion: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.node.rawValue)
+        writer.write(self.newest)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let node = NodeID(try reader.read())
+        self.init(try ClusterVersion(from: &reader), of: node)
+    }
+}

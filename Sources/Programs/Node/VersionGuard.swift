@@ -1,0 +1,74 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import Primitives
+import Telemetry
+
+/// Keeps a release from running in a cluster whose version it doesn't support.
+///
+/// The last known version is saved in the data directory, so that an older release stops before it
+/// opens any store. A node that missed the upgrade stops when it learns the version, and never
+/// gets an incarnation.
+struct VersionGuard: Sendable {
+    private static let period: Duration = .seconds(1)
+
+    let startup: NodeStartup
+
+    private var path: String { self.startup.options.dataDirectory + "/cluster-version" }
+
+    /// Returns the file's content. The checksum keeps a flipped bit from locking the node out.
+    private static func text(of version: ClusterVersion) -> String {
+        "\(version) \(CRC32C.of(Array(version.description.utf8)))\n"
+    }
+
+    /// Returns the saved version, or `nil` if the file is missing or corrupt.
+    ///
+    /// - Throws: `NodeError.unsupportedVersion` if it is too new. One that is too old may be stale.
+    func checkSavedVersion() async throws(NodeError) -> ClusterVersion? {
+        let (environment, supported) = (
+            self.startup.environment, self.startup.options.supportedVersions
+        )
+        let text: String?
+        do throws(FileError) {
+            text = try await environment.blocking(.disk) { () throws(FileError) in
+                try self.startup.data.text(of: self.path, environment.files)
+            }
+        } catch { throw .file("\(error)") }
+        guard let text, let number = UInt16(text.prefix { $0 != " " }) else { return nil }
+        let version = ClusterVersion(number)
+        guard text == Self.text(of: version) else { return nil }
+        guard version <= supported.upperBound else {
+            throw .unsupportedVersion(version, supported: supported)
+        }
+        return version
+    }
+
+    /// Saves each new version of the cluster, and ends the process at one that it doesn't support.
+    func follow(_ cluster: ClusterClient, from saved: ClusterVersion?) async {
+        let supported = self.startup.options.supportedVersions
+        var saved = saved ?? .first
+        while true {
+            do { try await self.startup.loop.sleep(for: Self.period) } catch { return }
+            guard let version = cluster.versions?.current else { continue }
+            if version > saved, await self.save(version) { saved = version }
+            guard supported.contains(version) else {
+                let error = NodeError.unsupportedVersion(version, supported: supported)
+                await self.startup.environment.terminate(status: 1, reason: "\(error)")
+            }
+        }
+    }
+
+    private func save(_ version: ClusterVersion) async -> Bool {
+        let environment = self.startup.environment
+        do throws(FileError) {
+            try await environment.blocking(.disk) { () throws(FileError) in
+                try environment.files.replace(self.path, with: Array(Self.text(of: version).utf8))
+            }
+            return true
+        } catch {
+            self.startup.logger.warning(
+                "cannot save the cluster version; retrying", ["reason": "\(error)"])
+            return false
+        }
+    }
+}
