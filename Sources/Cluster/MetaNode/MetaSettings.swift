@@ -42,9 +42,6 @@ package struct MetaSettings: Sendable {
     package var commandsPerEntry = 1024
     /// The maximum size of an entry's commands, unless it holds only one proposal.
     package var entryBytes = 256 << 10
-    /// A leader evaluates no more commands while its log has this many unapplied entries or bytes.
-    package var overlayEntries = 256
-    package var overlayBytes = 16 << 20
     /// The size at which a synced write of the log takes no further entries.
     package var logBatchBytes = 1 << 20
     package var log = MetaLogSettings()
@@ -122,6 +119,9 @@ package struct MetaLogSettings: Sendable, Equatable {
     package var reclaimBytes = 1 << 20
     /// The bytes of applied entries that each log keeps in memory for lagging followers.
     package var cachedBytes = 16 << 20
+    /// A leader evaluates no more commands while its log has this many unapplied entries or bytes.
+    package var overlayEntries = 256
+    package var overlayBytes = 16 << 20
     /// The number of invalidated names that each group keeps for edges.
     package var invalidationsKept = InvalidationRing.capacity
 

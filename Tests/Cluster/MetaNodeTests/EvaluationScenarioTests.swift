@@ -17,8 +17,7 @@ struct EvaluationScenarioTests {
         let all = Mutex<[UInt64?]>([])
     }
 
-    private static let maxEntries = UInt64(
-        MetaSettings(node: NodeID(1), directory: "", groups: [], voters: []).overlayEntries)
+    private static let maxEntries = UInt64(MetaLogSettings().overlayEntries)
 
     private static func status(
         of machine: SimulatedNode, in world: MetaWorld

@@ -14,7 +14,9 @@ struct BadCommandTests {
     ) throws {
         let hooks = SimulatedHooks(seed: 1, bug: nil)
         hooks.commandBug = bug
-        try hooks.whileInstalled { try Testbed(seed: 7).run(scenario) }
+        let testbed = try Testbed(seed: 7)
+        testbed.simulator.allowsTermination = true
+        hooks.whileInstalled { testbed.run(scenario) }
     }
 
     /// Copies an object, checks that this fails and leaves nothing, and returns the error.

@@ -104,8 +104,8 @@ final class Evaluator {
         guard let position = driver.replica.nextPosition else { return self.overlay = LogOverlay() }
         let unapplied = driver.replica.unappliedSize
         if unapplied.count == 0 { self.overlay = LogOverlay() }
-        guard !self.waiting.isEmpty, unapplied.count < meta.settings.overlayEntries,
-            unapplied.bytes < meta.settings.overlayBytes
+        guard !self.waiting.isEmpty, unapplied.count < meta.settings.log.overlayEntries,
+            unapplied.bytes < meta.settings.log.overlayBytes
         else { return }
         self.start(at: position, driver, on: meta)
     }
