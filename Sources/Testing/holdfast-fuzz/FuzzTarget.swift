@@ -16,8 +16,8 @@ struct FuzzTarget {
     static let bytesPerInputByte = 1024
 
     static var all: [FuzzTarget] {
-        Self.messages + Self.protocols + Self.texts + Self.storage + Self.stores + Self.responses
-            + [APISession.target()]
+        MessageCodec.all.map(\.target) + Self.protocols + Self.texts + Self.storage + Self.stores
+            + Self.responses + [APISession.target()]
     }
 
     let name: String

@@ -17,6 +17,7 @@ enum HoldfastFuzz {
           --seconds N    processor time in total (default: a fixed number of inputs)
           --input HEX    run only this input
           --samples FILE start from the hexadecimal words of FILE that a target accepts, too
+          --formats FILE only check that every message is encoded as FILE records
           --verbose      print each target's counts
 
         Exits with 0 on success, 1 if an input failed, and 2 for a usage error.
@@ -27,11 +28,17 @@ enum HoldfastFuzz {
     static func main() {
         RealEnvironment.run(loopCount: 1) { environment in
             let parser = OptionParser(
-                flags: ["verbose"], values: ["target", "seed", "seconds", "input", "samples"])
+                flags: ["verbose"],
+                values: ["target", "seed", "seconds", "input", "samples", "formats"])
             do throws(OptionError) {
                 let options = try parser.parse(ProgramEnvironment.arguments)
-                guard let samples = await Self.samples(options.value("samples"), environment) else {
-                    return Self.usageError("cannot read the samples")
+                let path = options.value("formats") ?? options.value("samples")
+                guard let text = await Self.contents(of: path, environment) else {
+                    return Self.usageError("cannot read \(path ?? "")")
+                }
+                if options.isGiven("formats") { return Self.check(RecordedMessages(text)) }
+                let samples = text.split { $0 <= 32 }.compactMap {
+                    Hex.decode(String(decoding: $0, as: UTF8.self))
                 }
                 return Self.run(options, samples: samples)
             } catch {
@@ -42,16 +49,21 @@ enum HoldfastFuzz {
         }
     }
 
-    private static func samples(_ path: String?, _ environment: RealEnvironment) async -> [[UInt8]]?
+    private static func contents(of path: String?, _ environment: RealEnvironment) async -> [UInt8]?
     {
         guard let path else { return [] }
         let files = environment.files
-        let text = try? await environment.blocking(.disk) { () throws(FileError) in
+        return try? await environment.blocking(.disk) { () throws(FileError) in
             try files.contents(of: path, limit: 16 << 20)
         }
-        return text?.split { $0 <= 32 }.compactMap {
-            Hex.decode(String(decoding: $0, as: UTF8.self))
-        }
+    }
+
+    private static func check(_ recorded: RecordedMessages) -> Int32 {
+        let differences = recorded.differences(from: MessageCodec.all)
+        guard !differences.isEmpty else { return 0 }
+        Terminal.write(differences.map { $0 + "\n" }.joined(), to: .output)
+        Terminal.write("error: formats differ; see CONTRIBUTING.md\n", to: .errors)
+        return 1
     }
 
     private static func run(_ options: ParsedOptions, samples: [[UInt8]]) -> Int32 {

@@ -4,10 +4,16 @@ import Cryptography
 import Primitives
 import Wire
 
-extension FuzzTarget {
+/// The decoder and encoder of one type.
+struct MessageCodec {
+    let name: String
+    /// Decodes a value and encodes it. Doing that again must change nothing.
+    let recode: @Sendable (inout ByteReader) throws(FormatError) -> [UInt8]
+
     /// Valid inputs that `SampleSearch` cannot guess.
     private static let validSamples = [
-        "wire.Backup.BackupRecord": Self.zeros(16) + Self.prefixed(Self.ring.text) + Self.zeros(12),
+        "wire.Backup.BackupRecord": Self.zeros(16) + Self.prefixed(FuzzTarget.ring.text)
+            + Self.zeros(12),
         "wire.Health.NodeReport.Link": Self.zeros(4) + Self.prefixed("up"),
     ]
 
@@ -25,7 +31,7 @@ extension FuzzTarget {
     /// Every `WireMessage` in the program that is not generic (calls, commands, queries, rows, log
     /// entries and backups), and the answer of every query. They are found in the type records, so
     /// that none can be forgotten.
-    static var messages: [FuzzTarget] {
+    static var all: [Self] {
         let types = (0..<holdfast_fuzz_type_count()).compactMap { index in
             holdfast_fuzz_type(index).flatMap {
                 unsafeBitCast($0, to: Any.Type.self) as? any WireMessage.Type
@@ -47,17 +53,17 @@ extension FuzzTarget {
         return Hex.encode(writer.bytes)
     }
 
-    private static func message<Message: WireMessage>(_ type: Message.Type) -> FuzzTarget {
-        Self.codec(Self.name(of: type)) { reader throws(FormatError) in
+    private static func message<Message: WireMessage>(_ type: Message.Type) -> Self {
+        Self(name: Self.name(of: type)) { reader throws(FormatError) in
             try Message(from: &reader).encoded
         }
     }
 
     private static func answer<Q: Query>(
         of query: Q.Type, besides known: Set<ObjectIdentifier>
-    ) -> FuzzTarget? {
+    ) -> Self? {
         guard !known.contains(ObjectIdentifier(Q.Answer.self)) else { return nil }
-        return Self.codec(Self.name(of: query) + ".Answer") { reader throws(FormatError) in
+        return Self(name: Self.name(of: query) + ".Answer") { reader throws(FormatError) in
             var writer = ByteWriter()
             Q.write(try Q.readAnswer(from: &reader), into: &writer)
             return writer.bytes
@@ -70,28 +76,33 @@ extension FuzzTarget {
         return "wire." + path.joined(separator: ".")
     }
 
-    /// - Parameter recode: Decodes a value and encodes it. Doing that again must change nothing.
-    private static func codec(
-        _ name: String,
-        _ recode: @escaping @Sendable (inout ByteReader) throws(FormatError) -> [UInt8]
-    ) -> FuzzTarget {
+    /// Returns the encoding of the value that `bytes` begin with, or `nil` if they are refused.
+    func recoded(_ bytes: [UInt8]) -> [UInt8]? {
+        var reader = ByteReader(bytes)
+        return try? self.recode(&reader)
+    }
+
+    /// Returns up to `count` inputs that the decoder accepts.
+    func findSamples(_ count: Int) -> [[UInt8]] {
         var search = SampleSearch()
-        let given = Self.validSamples[name].flatMap { Hex.decode($0) }
+        let given = Self.validSamples[self.name].flatMap { Hex.decode($0) }
+        return (0..<count).compactMap { _ in given ?? search.find(self.name, self.recode) }
+    }
+
+    var target: FuzzTarget {
         // Padding supplies the fields that a mutation adds, but some formats refuse it.
-        let found = [0, 192].compactMap { padding in
-            (given ?? search.find(name, recode)).map { $0 + repeatElement(0, count: padding) }
-        }
-        let samples = found + Self.formerFailures[name, default: []].compactMap { Hex.decode($0) }
-        return FuzzTarget(name: name, samples: samples) { bytes in
+        let found = zip(self.findSamples(2), [0, 192]).map { $0 + repeatElement(0, count: $1) }
+        let failed = Self.formerFailures[self.name, default: []].compactMap { Hex.decode($0) }
+        return FuzzTarget(name: self.name, samples: found + failed) { [recode] bytes in
             var reader = ByteReader(bytes)
             guard let encoded = try? recode(&reader) else {
-                return Outcome(isAccepted: false, offset: reader.offset)
+                return FuzzTarget.Outcome(isAccepted: false, offset: reader.offset)
             }
             var again = ByteReader(encoded)
             guard (try? recode(&again)) == encoded, again.remaining == 0 else {
                 holdfast_fuzz_fail("does not decode what it encodes")
             }
-            return Outcome(isAccepted: true, offset: reader.offset)
+            return FuzzTarget.Outcome(isAccepted: true, offset: reader.offset)
         }
     }
 }
