@@ -35,8 +35,8 @@ extension ClusterClient {
         onError: (CallError) -> Void = { _ in }
     ) async throws(ClusterError) -> Value {
         var (attempts, timeouts) = (0, 0)
-        var lostLeader: NodeID?
-        defer { if lostLeader != nil { self.state.withLock { _ = $0.resending.remove(group) } } }
+        var resend: Resend?
+        defer { if let resend { resend.queue.leave(resend.ticket) } }
         while true {
             let request = try await makeRequest(timeouts)
             let now = self.environment.now
@@ -62,14 +62,12 @@ extension ClusterClient {
                 self.state.withLock { $0.routes.failed(route, for: group) }
                 if case .cancelled = error { throw .unavailable("the request was cancelled") }
                 if case .tooLarge = error { throw .malformed("\(error)") }
-                if Self.mayHaveCrashed(route, request, error, after: lostLeader) {
-                    guard lostLeader == nil else {
-                        throw .unavailable("two leaders were lost while they held the command")
-                    }
-                    try await self.beginResending(to: group, before: deadline)
-                    lostLeader = route.node
+                let isLoss = Self.mayHaveCrashed(route, request, error, after: resend?.lostLeader)
+                if isLoss, resend != nil {
+                    throw .unavailable("two leaders were lost while they held the command")
                 }
                 try await self.pause(before: deadline)
+                if isLoss { resend = try await self.awaitResend(to: group, route.node, deadline) }
                 continue
             }
             let answer: Answer
@@ -107,14 +105,36 @@ extension ClusterClient {
         return route.node != lost
     }
 
-    /// Waits until no other command is being resent to the group. If that one crashes the next
-    /// leader, the commands that wait here are not lost with it.
-    private func beginResending(
-        to group: GroupID, before deadline: Instant
-    ) async throws(ClusterError) {
-        while !self.state.withLock({ $0.resending.insert(group).inserted }) {
-            try await self.backOff(from: group, before: deadline)
+    private struct Resend {
+        let lostLeader: NodeID
+        let queue: ResendQueue
+        let ticket: LogIndex
+    }
+
+    /// How often a command that waits to be resent checks its deadline and the circuit breaker.
+    private static let resendCheckPeriod: Duration = .milliseconds(250)
+
+    /// Waits until the commands that were lost before this one have been resent.
+    private func awaitResend(
+        to group: GroupID, _ lostLeader: NodeID, _ deadline: Instant
+    ) async throws(ClusterError) -> Resend {
+        let queue = self.state.withLock { state in
+            if let queue = state.resends[group] { return queue }
+            let queue = ResendQueue()
+            state.resends[group] = queue
+            return queue
         }
+        let ticket = queue.join()
+        while true {
+            let span = min(Self.resendCheckPeriod, deadline - self.environment.now)
+            if await queue.wait(for: ticket, atMost: span, on: self.loop) { break }
+            do throws(ClusterError) { try await self.backOff(from: group, before: deadline) } catch
+            {
+                queue.leave(ticket)
+                throw error
+            }
+        }
+        return Resend(lostLeader: lostLeader, queue: queue, ticket: ticket)
     }
 
     private func answered(_ kind: UInt16, by route: GroupRoutes.Route, for group: GroupID) {

@@ -41,8 +41,7 @@ package final class ClusterClient: Sendable {
         var incarnation: UInt64?
         var nextChunk: UInt64 = 0
         var windows: [GroupID: CommandWindow] = [:]
-        /// The groups to which a command is being resent after a leader was lost.
-        var resending: Set<GroupID> = []
+        var resends: [GroupID: ResendQueue] = [:]
         var layout: Layout?
         var groupTable: GroupTable?
         /// All slots in the group table. Slot moves do not change this.
@@ -224,8 +223,16 @@ package final class ClusterClient: Sendable {
         let refusal = ClusterError.unavailable("this node doesn't support the cluster's version")
         guard supported.contains(table.current) else { throw refusal }
         guard table.newest(of: self.node) != supported.upperBound else { return }
-        let outcome = try await self.submitWithoutSession(
-            SetNodeVersion(supported.upperBound, of: self.node), deadline: self.callDeadline)
+        let outcome: SetNodeVersion.Outcome
+        do throws(ClusterError) {
+            outcome = try await self.submitWithoutSession(
+                SetNodeVersion(supported.upperBound, of: self.node),
+                deadline: self.environment.now + self.settings.attemptTimeout)
+        } catch {
+            // A record that is too low only delays the upgrade. The next refresh tries again.
+            guard table.newest(of: self.node) < supported.upperBound else { throw error }
+            return
+        }
         guard outcome == .nodeVersionSet else { throw refusal }
     }
 

@@ -154,6 +154,25 @@ import Wire
         #expect(resent.first == resent.dropFirst().first, "the other waits for the slow one")
     }
 
+    @Test func `resending many commands adds no pause for each`() throws {
+        let world = try PlayedWorld()
+        try world.start()
+        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        world.cluster.bend(Self.data, Array(repeating: .fails(Self.lost), count: 200))
+        let creations = try (0..<200).map { try PlayedWorld.create("bucket-\($0)") }
+        let deadline = world.environment.now + .seconds(10)
+        let (created, took) = try world.run { client, _ in
+            await withTaskGroup { group in
+                for create in creations {
+                    group.addTask { await client.tried(create, deadline: deadline) }
+                }
+                return await group.reduce(0) { $0 + ($1 == .success(.bucketCreated) ? 1 : 0) }
+            }
+        }
+        #expect(created == 200)
+        #expect(took < .seconds(1))
+    }
+
     // MARK: Errors at the deadline
 
     @Test(arguments: [
