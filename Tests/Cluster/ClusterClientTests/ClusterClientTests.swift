@@ -141,7 +141,7 @@ import Wire
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
         world.cluster.state.withLock { $0.calls = [] }
         world.cluster.bend(Self.data, [.fails(Self.lost), .fails(Self.lost), .isSilent])
-        let creations = try ["one", "two"].map(PlayedWorld.create)
+        let creations = try ["photos", "later"].map(PlayedWorld.create)
         let deadline = world.environment.now + .seconds(10)
         let results = try world.run { client, _ in
             async let first = client.tried(creations[0], deadline: deadline)

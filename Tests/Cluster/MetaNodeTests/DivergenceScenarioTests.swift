@@ -42,7 +42,7 @@ struct DivergenceScenarioTests {
         return statuses.contains { $0.group == Self.group && $0.status.role == .leader }
     }
 
-    /// Deletes a row from one replica, so that the next entry that reads it diverges.
+    /// Deletes a row from one replica and changes its digest, as if it had applied other writes.
     private static func tamper(_ machine: SimulatedNode, in world: MetaWorld) async throws {
         let name = Array(try Self.name(1).text.utf8)
         let removed = try await world.ask(machine) { process -> Int? in
@@ -55,8 +55,12 @@ struct DivergenceScenarioTests {
                         guard pair.key.containsRun(name) else { continue }
                         batch.delete(CatalogFamilies.rows, pair.key)
                     }
+                    let count = batch.changes.count
+                    var position = try state.store.get(CatalogFamilies.rows, CatalogKeys.applied)
+                    if let last = position?.popLast() { position?.append(last ^ 1) }
+                    batch.put(CatalogFamilies.rows, CatalogKeys.applied, position ?? [])
                     try state.store.write(batch, .unlogged)
-                    return batch.changes.count
+                    return count
                 } catch { return nil }
             }
         }
@@ -78,8 +82,8 @@ struct DivergenceScenarioTests {
             let leading = try #require(leader)
             let wrong = try leads ? leading : #require(world.machines.first { $0 !== leading })
             try await Self.tamper(wrong, in: world)
-            // Refused as a duplicate, except on the replica that lacks the row.
-            _ = try await Self.create(1, in: world, through: world.machines[0])
+            // The next entry continues from the wrong digest.
+            _ = try await Self.create(3, in: world, through: world.machines[0])
             let meta = try #require(world.process(wrong)?.meta)
             try await world.wait("it is fenced", for: .milliseconds(400)) {
                 meta.counters.fences.value == 1
