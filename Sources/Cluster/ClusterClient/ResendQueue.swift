@@ -2,8 +2,8 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// The commands that a lost leader held, which are resent to its group one at a time. If one of them
-/// crashes the next leader too, the others are not lost with it.
+/// The commands that a lost leader held, which are resent to its group one at a time. If one of
+/// them crashes the next leader too, the others are not lost with it.
 final class ResendQueue: Sendable {
     private struct Line: Sendable {
         var tickets: [LogIndex] = []

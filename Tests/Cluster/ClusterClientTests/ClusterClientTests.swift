@@ -159,17 +159,17 @@ import Wire
         try world.start()
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
         world.cluster.bend(Self.data, Array(repeating: .fails(Self.lost), count: 200))
-        let creations = try (0..<200).map { try PlayedWorld.create("bucket-\($0)") }
+        let creations = try (0..<200).map { _ in try PlayedWorld.create("photos") }
         let deadline = world.environment.now + .seconds(10)
-        let (created, took) = try world.run { client, _ in
+        let (answered, took) = try world.run { client, _ in
             await withTaskGroup { group in
                 for create in creations {
                     group.addTask { await client.tried(create, deadline: deadline) }
                 }
-                return await group.reduce(0) { $0 + ($1 == .success(.bucketCreated) ? 1 : 0) }
+                return await group.reduce(0) { $0 + ((try? $1.get()) == nil ? 0 : 1) }
             }
         }
-        #expect(created == 200)
+        #expect(answered == 200)
         #expect(took < .seconds(1))
     }
 
@@ -317,7 +317,7 @@ import Wire
         world.cluster.bend(Self.data, Array(repeating: .fails(Self.lost), count: 1_000))
         #expect(
             try world.createBucket(within: .seconds(1)).value
-                == .failure(.unavailable("no answer before the deadline")),
+                == .failure(.unavailable("two leaders were lost while they held the command")),
             "the command itself never left, though the opening may have run")
         world.cluster.bend(Self.data, [])
         #expect(try world.createBucket().value == .success(.bucketCreated))

@@ -1,10 +1,11 @@
 // Catalog is the replicated state machine that holds all metadata: buckets, objects, chunks, users,
 // drives and the cluster's own tables. It performs no I/O beyond reading an ordered key-value
-// store. On the leader, `Catalog.evaluate` turns commands into results and a `RowEntry`, which every
-// replica writes through `Catalog.apply`. `CatalogView` answers queries. Start with `Command` and
-// `Query`, whose implementations are listed in `CommandTable` and `QueryTable`, then follow
+// store. On the leader, `Catalog.evaluate` turns commands into results and a `RowEntry`, which
+// every replica writes through `Catalog.apply`. `CatalogView` answers queries. Start with `Command`
+// and `Query`, whose implementations are listed in `CommandTable` and `QueryTable`, then follow
 // `PutObject` through `OpenEntry`. `CatalogKeys` defines the key space and `CatalogLimits` the
-// bounds. `Machine/` holds this core, and every other folder one domain's commands, queries and rows.
+// bounds. `Machine/` holds this core, and every other folder one domain's commands, queries and
+// rows.
 
 package import OrderedStorage
 package import Primitives
@@ -161,7 +162,8 @@ package struct Evaluation: Equatable, Sendable {
 
 /// What every replica gets from applying an entry.
 package struct Applied: Equatable, Sendable {
-    /// The writes, the last of which is the new applied position. They must be committed atomically.
+    /// The writes, the last of which is the new applied position. They must be committed
+    /// atomically.
     package private(set) var batch: WriteBatch
     package let invalidations: [Invalidation]
     package let position: AppliedPosition

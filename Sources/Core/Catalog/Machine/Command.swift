@@ -10,8 +10,8 @@ package import Wire
 /// leader refuses it on a full disk, how sessions store its outcome, and what
 /// `ClusterClient.submit` returns.
 ///
-/// A command is boxed once, when the leader decodes it. `result(in:)` then runs code specialized for
-/// its type, so `apply` costs no more than a `switch` over all commands would.
+/// A command is boxed once, when the leader decodes it. `result(in:)` then runs code specialized
+/// for its type, so `apply` costs no more than a `switch` over all commands would.
 package protocol Command: WireMessage, Equatable {
     /// The command's own outcomes. Any command can also be refused with a `CommandRefusal`.
     associatedtype Outcome: CommandOutcome
