@@ -285,9 +285,13 @@ package struct RaftReplica: Sendable {
     // MARK: The storage and the state machine
 
     private mutating func emitWrite() {
+        // A replica that forgot this commit in a power cut would need the former voters again.
+        let hasCommittedChange = self.log.configurations.contains {
+            $0.index > self.written.commit && $0.index <= self.commit
+        }
         let mustWriteState =
             self.written.term != self.term || self.written.vote != self.vote
-            || self.written.recoveryTarget != self.recoveryTarget
+            || self.written.recoveryTarget != self.recoveryTarget || hasCommittedChange
         let isEmpty = !mustWriteState && !self.log.hasUnwritten
         if isEmpty, !self.log.hasWritesInFlight {
             self.pending.messages += self.pendingAfterPersist
@@ -298,7 +302,7 @@ package struct RaftReplica: Sendable {
 
         var hardState: HardState?
         if !isEmpty {
-            // The commit index piggybacks on other changes; it isn't worth a write of its own.
+            // Otherwise the commit index isn't worth a write of its own.
             let now = HardState(
                 term: self.term, vote: self.vote, commit: self.commit,
                 recoveryTarget: self.recoveryTarget)

@@ -2,7 +2,6 @@ import Catalog
 import ChunkProtocol
 import ChunkStore
 import ClusterClient
-import Consensus
 import IORuntime
 import MetaNode
 import Node
@@ -36,15 +35,6 @@ struct StolenIdentityTests {
                 return known.count { $0?.nodes.count == 6 } == 6
             }
             try await scenario(testbed)
-        }
-    }
-
-    private static func isChanging(_ meta: MetaNode) async -> Bool {
-        print(
-            "DIAG",
-            await meta.groupStatuses().map { "\($0.status.members) \($0.status.isChanging)" })
-        return await meta.groupStatuses().contains {
-            $0.status.isChanging || $0.status.members.isJoint
         }
     }
 
@@ -170,13 +160,6 @@ struct StolenIdentityTests {
             let admin = testbed.cluster.makeOperator()
             try await testbed.cluster.drain(testbed[0], by: admin)
             try await testbed.cluster.awaitVotes(of: testbed[5], by: admin)
-            // A joint configuration would still need two of the old voters.
-            for index in [1, 5] {
-                let meta = try #require(try testbed.node(index).meta)
-                while await testbed.cluster.run(on: testbed[index], { await Self.isChanging(meta) })
-                    != false
-                { try await testbed.simulator.loop.sleep(for: .milliseconds(5)) }
-            }
             for machine in testbed.cluster.machines { machine.crash() }
             // Node 2's `node.conf` doesn't list node 6, without which there is no quorum.
             let restarted = [1, 3, 4, 5].map { testbed[$0] }
