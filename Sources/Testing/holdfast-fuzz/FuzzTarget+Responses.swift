@@ -64,7 +64,7 @@ extension FuzzTarget {
 
     private static let fileResponses: [FuzzTarget] = [
         ScriptedEdge.target("problem", "404 " + Self.problem) {
-            try await $0.drives.file(at: Self.path)
+            do { return try await $0.drives.file(at: Self.path) } catch { return "\(error)" }
         },
         ScriptedEdge.target("listing", Self.folder, Self.page) {
             try await $0.client.objects.usage(of: Self.path.with(key: ""), depth: 1) { _ in true }

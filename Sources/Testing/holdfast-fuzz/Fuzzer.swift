@@ -28,7 +28,7 @@ struct Fuzzer {
         if self.inputCount == 0 {
             for sample in self.target.samples { self.run(sample, isSample: true) }
             if self.acceptedCount == 0 {
-                holdfast_fuzz_fail("accepted none of its samples; add a valid one")
+                holdfast_fuzz_fail("\(self.target.name) accepts no sample; add a valid one")
             }
         }
         for _ in 0..<count {

@@ -14,6 +14,7 @@ struct MessageCodec {
     private static let validSamples = [
         "wire.Backup.BackupRecord": Self.zeros(16) + Self.prefixed(FuzzTarget.ring.text)
             + Self.zeros(12),
+        "wire.PeerTransport.Hello": "040001" + Self.zeros(24),
         "wire.Health.NodeReport.Link": Self.zeros(4) + Self.prefixed("up"),
     ]
 
