@@ -7,6 +7,8 @@ import Wire
 /// readings from heartbeats.
 package struct ClockFollower: Sendable {
     package static let period: Duration = .seconds(2)
+    /// The period while the offset is unknown, because the node isn't ready until then.
+    private static let retryPeriod: Duration = .milliseconds(250)
     private static let callTimeout: Duration = .seconds(1)
 
     private let clock: ClockView
@@ -31,7 +33,8 @@ package struct ClockFollower: Sendable {
     package func run() async {
         while true {
             await self.poll()
-            do { try await self.loop.sleep(for: Self.period) } catch { return }
+            let pause = self.clock.verdict.offset == nil ? Self.retryPeriod : Self.period
+            do { try await self.loop.sleep(for: pause) } catch { return }
         }
     }
 

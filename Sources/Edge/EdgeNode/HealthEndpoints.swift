@@ -58,7 +58,8 @@ package final class HealthEndpoints: Sendable {
             return "stalled: cannot apply the log of group \(group)"
         }
         let verdict = cluster.clock.verdict
-        guard verdict.exceedsEdgeLimit, let offset = verdict.offset else { return nil }
+        guard let offset = verdict.offset else { return "the clock has not been checked yet" }
+        guard verdict.exceedsEdgeLimit else { return nil }
         return "clock offset is \(offset); rejecting signed requests and links"
     }
 

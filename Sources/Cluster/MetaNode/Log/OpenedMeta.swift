@@ -47,6 +47,9 @@ extension OpenedMeta.Group {
             try FoundState.clear(group, generation, settings, files)
         }
         let found = try FoundState(group, generation, settings, stores, files)
+        // A store that stayed open after an error would make every retry fail.
+        var openStore = found.state?.store
+        defer { openStore?.close() }
         let restored: RaftLogTables.Restored
         do throws(StoreError) {
             restored = try tables.restore(
@@ -68,6 +71,7 @@ extension OpenedMeta.Group {
         metadata.isRemoved = false
         let (state, applied) = try found.resolved(
             on: group, metadata.stateGeneration, settings, stores, files)
+        openStore = state.store
         let members = try MetaError.of { () throws(RaftLogTables.Failure) in
             try state.configuration() ?? settings.firstConfiguration
         }
@@ -78,6 +82,7 @@ extension OpenedMeta.Group {
             state: state, metadata: metadata, log: restored.log, applied: applied,
             members: members, finding: restored.finding, isStoreCorrupt: restored.isStoreCorrupt,
             logSizes: restored.logSizes, position: position)
+        openStore = nil
     }
 }
 
@@ -122,7 +127,9 @@ private struct FoundState {
             switch error {
             case .damaged(_, let reason), .store(.corrupt(let reason)):
                 (self.state, self.applied, self.error) = (state, .zero, reason)
-            case .store(let failure): throw .store("group \(group): \(failure)")
+            case .store(let failure):
+                state.store.close()
+                throw .store("group \(group): \(failure)")
             }
         }
     }
