@@ -50,6 +50,8 @@ struct WaitingReads: Sendable {
     /// The sequence number of the term's last round. Only heartbeats sent after a round was
     /// numbered can confirm it. A retried read counts as a new one.
     var position: UInt64 = 0
+    /// The peers whose responses completed the last round, unless heartbeats to all are due.
+    var fastest: [NodeID] = []
 
     var waiting: Int {
         self.rounds.reduce(self.queued.count) { $0 + $1.tickets.count }

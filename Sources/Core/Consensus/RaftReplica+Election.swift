@@ -100,6 +100,7 @@ extension RaftReplica {
 
     private mutating func sendPeriodicHeartbeats() {
         self.leadership.heartbeatElapsed = 0
+        self.leadership.reads.fastest = []
         for peer in self.peers { self.leadership.progress[peer]?.isProbeDue = true }
         self.sendHeartbeats()
     }

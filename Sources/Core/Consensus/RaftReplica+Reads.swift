@@ -7,6 +7,9 @@ import Primitives
 /// numbers that followers echo in the same way as match indexes. A number is never reused: a retry
 /// with the same number would accept confirmations of the first attempt and return a stale index
 /// (etcd #20418).
+///
+/// The first round after a periodic heartbeat asks all peers, and later ones only the quorum that
+/// responded first. If one of those falls silent, the next periodic heartbeat asks the others.
 extension RaftReplica {
     mutating func requestRead(ticket: UInt64) {
         guard self.role == .leader else {
@@ -35,8 +38,20 @@ extension RaftReplica {
             tickets: self.leadership.reads.queued)
         self.leadership.reads.rounds.append(round)
         self.leadership.reads.queued.removeAll()
-        self.sendHeartbeats()
+        let fastest = self.leadership.reads.fastest
+        // The configuration may have changed since they responded.
+        let areEnough = self.quorum.verdict { $0 == self.node || fastest.contains($0) } == .won
+        for peer in areEnough && !fastest.isEmpty ? fastest : self.peers {
+            self.sendHeartbeat(to: peer)
+        }
         self.confirmReads()
+    }
+
+    /// Asks all peers to confirm the pending rounds, if these depend on a peer that is unreachable.
+    mutating func confirmReads(without peer: NodeID) {
+        guard self.leadership.reads.fastest.contains(peer) else { return }
+        self.leadership.reads.fastest = []
+        if !self.leadership.reads.rounds.isEmpty { self.sendHeartbeats() }
     }
 
     /// Completes the rounds that a quorum has confirmed.
@@ -53,6 +68,10 @@ extension RaftReplica {
         for round in done {
             for ticket in round.tickets { self.complete(read: ticket, .ready(round.index)) }
         }
+        guard let last = done.last else { return }
         self.leadership.reads.rounds.removeFirst(done.count)
+        self.leadership.reads.fastest = self.peers.filter {
+            self.leadership.progress[$0]?.confirmedRead ?? 0 >= last.position
+        }
     }
 }

@@ -135,9 +135,9 @@ extension RaftReplica {
     }
 
     mutating func peerUnreachable(_ peer: NodeID) {
-        guard self.role == .leader, self.leadership.progress[peer]?.state == .replicate else {
-            return
-        }
+        guard self.role == .leader else { return }
+        self.confirmReads(without: peer)
+        guard self.leadership.progress[peer]?.state == .replicate else { return }
         self.leadership.progress[peer]?.becomeProbe()
         self.leadership.progress[peer]?.waitForHeartbeat()
     }

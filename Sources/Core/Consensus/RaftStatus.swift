@@ -52,6 +52,8 @@ extension RaftReplica {
         self.role == .leader ? LogPosition(term: self.term, index: self.log.last.index.next) : nil
     }
 
+    package var hasUncommittedEntries: Bool { self.log.last.index > self.commit }
+
     /// The entries after the applied index, whether or not they are committed.
     package var unappliedEntries: [Entry] { self.log.entries(after: self.applied) }
 
