@@ -1,16 +1,20 @@
 /// A first-in, first-out queue with amortized O(1) `append` and `popFirst`.
-package struct Fifo<Element: Sendable>: Sendable {
-    private var elements: [Element?] = []
-    private var head = 0
+///
+/// Its frequent operations are public and inlinable, so that other modules can specialize them.
+public struct Fifo<Element: Sendable>: Sendable {
+    @usableFromInline var elements: [Element?] = []
+    @usableFromInline var head = 0
 
     package init() {}
 
-    package var count: Int { self.elements.count - self.head }
-    package var isEmpty: Bool { self.count == 0 }
+    @inlinable public var count: Int { self.elements.count - self.head }
+    @inlinable public var isEmpty: Bool { self.count == 0 }
 
-    package mutating func append(_ element: Element) { self.elements.append(element) }
+    @inlinable
+    public mutating func append(_ element: Element) { self.elements.append(element) }
 
-    package mutating func popFirst() -> Element? {
+    @inlinable
+    public mutating func popFirst() -> Element? {
         guard self.head < self.elements.count else { return nil }
         let element = self.elements[self.head].take()
         self.head += 1

@@ -14,14 +14,16 @@ package enum SigV4Canonical {
         guard let path = PercentCoding.decode(request.rawPath[...]),
             let query = QueryParameters(request.rawQuery)
         else { return nil }
-        var text = Array(request.method.utf8)
+        var text: [UInt8] = []
+        text.reserveCapacity(Self.typicalRequestBytes)
+        text += request.method.utf8
         text.append(Self.newline)
         text += PercentCoding.encode(path, keepingSlashes: true)
         text.append(Self.newline)
         text += Self.query(query)
         text.append(Self.newline)
-        // Both lists are sorted by name, so one pass is enough.
-        var headers = Self.sorted(request.headers)[...]
+        // Both lists are sorted by name, so one pass is enough. The sort is stable.
+        var headers = request.headers.sorted { $0.name < $1.name }[...]
         for name in signedHeaders {
             text += name.utf8
             text.append(UInt8(ascii: ":"))
@@ -51,16 +53,11 @@ package enum SigV4Canonical {
     }
 
     private static let newline = UInt8(ascii: "\n")
-
-    /// Sorts headers by name, stably.
-    private static func sorted(_ headers: [SignableRequest.Header]) -> [SignableRequest.Header] {
-        headers.enumerated().sorted {
-            ($0.element.name, $0.offset) < ($1.element.name, $1.offset)
-        }.map(\.element)
-    }
+    private static let typicalRequestBytes = 512
 
     /// Returns all parameters except the signature, encoded and then sorted by name and value.
     private static func query(_ query: QueryParameters) -> [UInt8] {
+        guard !query.parameters.isEmpty else { return [] }
         let signature = Array("X-Amz-Signature".utf8)
         let encoded = query.parameters.filter { $0.name != signature }.map {
             (

@@ -1,22 +1,29 @@
 internal import Primitives
 
 /// Parsing of the `Authorization` header and of presigned URLs.
+///
+/// They work on arrays of bytes, which are several times faster to split than strings.
 extension SigV4Claim {
+    typealias Bytes = ArraySlice<UInt8>
+
+    private static let headerPrefix = Array((SigV4Canonical.algorithm + " ").utf8)
+
     /// Parses `Authorization: AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…`. The
     /// spaces after the commas are optional.
     static func readHeader(of request: SignableRequest) throws(SigV4Refusal) -> SigV4Claim {
         guard let text = request.only("authorization") else {
             throw .malformedHeader("it must appear once and be valid UTF-8.")
         }
-        guard text.utf8.count <= Self.headerLimitBytes else {
+        let bytes = Array(text.utf8)
+        guard bytes.count <= Self.headerLimitBytes else {
             throw .malformedHeader("it is too long.")
         }
-        guard text.hasPrefix(SigV4Canonical.algorithm + " ") else {
+        guard bytes.starts(with: Self.headerPrefix) else {
             throw text.hasPrefix("AWS ") || text.hasPrefix("AWS4-ECDSA")
                 ? .notImplemented("this signature version; use AWS4-HMAC-SHA256")
                 : .malformedHeader("expecting AWS4-HMAC-SHA256.")
         }
-        let fields = try Self.fields(of: text.dropFirst(SigV4Canonical.algorithm.utf8.count + 1))
+        let fields = try Self.fields(of: bytes[Self.headerPrefix.count...])
         let (date, time) = try Self.readDate(of: request)
         let (accessKey, scope) = try Self.credential(fields.credential) { .malformedHeader($0) }
         guard date.hasPrefix(scope.day) else {
@@ -53,7 +60,7 @@ extension SigV4Claim {
         guard algorithm == SigV4Canonical.algorithm else {
             throw .malformedQuery("X-Amz-Algorithm only supports \"AWS4-HMAC-SHA256\"")
         }
-        let (accessKey, scope) = try Self.credential(credential) {
+        let (accessKey, scope) = try Self.credential(Bytes(credential.utf8)) {
             .malformedQuery("Error parsing the X-Amz-Credential parameter; \($0)")
         }
         guard let time = SigV4Date.parse(date), date.hasPrefix(scope.day) else {
@@ -61,10 +68,10 @@ extension SigV4Claim {
                 "X-Amz-Date must be in the ISO8601 Long Format \"yyyyMMdd'T'HHmmss'Z'\" and "
                     + "match the credential's date")
         }
-        guard let signedHeaders = Self.readNames(names) else {
+        guard let signedHeaders = Self.readNames(Bytes(names.utf8)) else {
             throw .malformedQuery("X-Amz-SignedHeaders must be sorted, in lower case")
         }
-        guard let signature = Self.readSignature(signatureText) else {
+        guard let signature = Self.readSignature(Bytes(signatureText.utf8)) else {
             throw .malformedQuery("X-Amz-Signature must be 64 hexadecimal digits")
         }
         let payload = try Self.readPayload(of: query, request, signedHeaders: signedHeaders)
@@ -89,27 +96,22 @@ extension SigV4Claim {
     }
 
     private static func fields(
-        of text: Substring
-    ) throws(SigV4Refusal) -> (credential: String, signedHeaders: String, signature: String) {
-        var credential: String?
-        var names: String?
-        var signature: String?
-        for field in text.utf8.split(
-            separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
-        {
+        of text: Bytes
+    ) throws(SigV4Refusal) -> (credential: Bytes, signedHeaders: Bytes, signature: Bytes) {
+        var (credential, names, signature): (Bytes?, Bytes?, Bytes?) = (nil, nil, nil)
+        for field in Self.split(text, at: ",") {
             let trimmed = field.drop { $0 == UInt8(ascii: " ") }
             guard let equals = trimmed.firstIndex(of: UInt8(ascii: "=")) else {
                 throw .malformedHeader("a component has no value.")
             }
-            let value = String(Substring(trimmed[trimmed.index(after: equals)...]))
-            let before: String?
-            switch Substring(trimmed[..<equals]) {
-            case "Credential": before = Self.replace(&credential, with: value)
-            case "SignedHeaders": before = Self.replace(&names, with: value)
-            case "Signature": before = Self.replace(&signature, with: value)
+            var value: Bytes? = trimmed[(equals + 1)...]
+            switch Self.text(trimmed[..<equals]) {
+            case "Credential": swap(&credential, &value)
+            case "SignedHeaders": swap(&names, &value)
+            case "Signature": swap(&signature, &value)
             default: throw .malformedHeader("it requires Credential, SignedHeaders and Signature.")
             }
-            guard before == nil else { throw .malformedHeader("a component is repeated.") }
+            guard value == nil else { throw .malformedHeader("a component is repeated.") }
         }
         guard let credential, let names, let signature else {
             throw .malformedHeader("it requires Credential, SignedHeaders and Signature.")
@@ -117,68 +119,49 @@ extension SigV4Claim {
         return (credential, names, signature)
     }
 
-    private static func replace(_ field: inout String?, with value: String) -> String? {
-        defer { field = value }
-        return field
+    private static func split(_ bytes: Bytes, at separator: Unicode.Scalar) -> [Bytes] {
+        bytes.split(separator: UInt8(ascii: separator), omittingEmptySubsequences: false)
     }
+
+    private static func text(_ bytes: Bytes) -> String { String(decoding: bytes, as: UTF8.self) }
 
     /// Parses `ACCESSKEY/yyyymmdd/region/s3/aws4_request`.
-    private static func readCredential(_ text: String) -> Result<(String, SigV4Scope), Reason> {
-        let parts = text.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-            .map { Substring($0) }
+    static func credential(
+        _ text: Bytes, _ refusal: (String) -> SigV4Refusal
+    ) throws(SigV4Refusal) -> (accessKey: String, scope: SigV4Scope) {
+        let parts = Self.split(text, at: "/").map(Self.text)
         guard parts.count == 5, !parts[0].isEmpty, !parts[2].isEmpty else {
-            return .failure(
-                Reason(text: "expecting \"<KEY>/YYYYMMDD/REGION/s3/aws4_request\"."))
+            throw refusal("expecting \"<KEY>/YYYYMMDD/REGION/s3/aws4_request\".")
         }
         guard parts[3] == "s3" else {
-            return .failure(Reason(text: "incorrect service. This endpoint belongs to \"s3\"."))
+            throw refusal("incorrect service. This endpoint belongs to \"s3\".")
         }
         guard parts[4] == "aws4_request" else {
-            return .failure(Reason(text: "incorrect terminal. It must be \"aws4_request\"."))
+            throw refusal("incorrect terminal. It must be \"aws4_request\".")
         }
-        guard SigV4Date.parse("\(parts[1])T000000Z") != nil else {
-            return .failure(Reason(text: "incorrect date format. It must be \"yyyyMMdd\"."))
+        guard SigV4Date.parse(parts[1] + "T000000Z") != nil else {
+            throw refusal("incorrect date format. It must be \"yyyyMMdd\".")
         }
-        return .success(
-            (String(parts[0]), SigV4Scope(day: String(parts[1]), region: String(parts[2]))))
-    }
-
-    static func credential(
-        _ text: String, _ refusal: (String) -> SigV4Refusal
-    ) throws(SigV4Refusal) -> (accessKey: String, scope: SigV4Scope) {
-        try self.mapping(self.readCredential(text), refusal)
-    }
-
-    private struct Reason: Error { let text: String }
-
-    private static func mapping<Value>(
-        _ result: Result<Value, Reason>, _ refusal: (String) -> SigV4Refusal
-    ) throws(SigV4Refusal) -> Value {
-        try result.mapError { refusal($0.text) }.get()
+        return (parts[0], SigV4Scope(day: parts[1], region: parts[2]))
     }
 
     /// Parses the signed header names, which must be in lower case, sorted and unique.
-    private static func readNames(_ text: String) -> [String]? {
-        let names = text.utf8.split(separator: UInt8(ascii: ";"), omittingEmptySubsequences: false)
-            .map { String(Substring($0)) }
-        guard names.count <= Self.signedHeadersLimit else { return nil }
-        var last: String?
-        for name in names {
-            let isName = !name.isEmpty && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f }
-            guard isName, Self.isLowerCase(name) else { return nil }
-            if let last, !last.utf8.lexicographicallyPrecedes(name.utf8) { return nil }
-            last = name
-        }
-        return names
+    private static func readNames(_ text: Bytes) -> [String]? {
+        let names = Self.split(text, at: ";")
+        guard names.count <= Self.signedHeadersLimit, Self.isLowerCase(text),
+            text.allSatisfy({ $0 > 0x20 && $0 < 0x7f }), names.first?.isEmpty == false,
+            zip(names, names.dropFirst()).allSatisfy({ $0.lexicographicallyPrecedes($1) })
+        else { return nil }
+        return names.map(Self.text)
     }
 
-    private static func isLowerCase(_ text: String) -> Bool {
-        !text.utf8.contains { $0 >= UInt8(ascii: "A") && $0 <= UInt8(ascii: "Z") }
+    private static func isLowerCase(_ text: Bytes) -> Bool {
+        !text.contains { $0 >= UInt8(ascii: "A") && $0 <= UInt8(ascii: "Z") }
     }
 
-    private static func readSignature(_ text: String) -> [UInt8]? {
-        guard text.utf8.count == 64, Self.isLowerCase(text) else { return nil }
-        return Hex.decode(text)
+    private static func readSignature(_ text: Bytes) -> [UInt8]? {
+        guard text.count == 64, Self.isLowerCase(text) else { return nil }
+        return Hex.decode(Self.text(text))
     }
 
     /// Parses `x-amz-date`, or else `Date`. Returns its form in the string to sign, and the time.

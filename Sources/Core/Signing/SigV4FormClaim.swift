@@ -21,7 +21,7 @@ package struct SigV4FormClaim: Equatable, Sendable {
         guard field("x-amz-algorithm") == SigV4Canonical.algorithm else {
             throw .malformedQuery("x-amz-algorithm only supports \"AWS4-HMAC-SHA256\"")
         }
-        let (accessKey, scope) = try SigV4Claim.credential(credential) {
+        let (accessKey, scope) = try SigV4Claim.credential(ArraySlice(credential.utf8)) {
             .malformedQuery("Error parsing the x-amz-credential field; \($0)")
         }
         guard SigV4Date.parse(date) != nil, date.hasPrefix(scope.day) else {

@@ -8,7 +8,9 @@ package struct SignableRequest: Hashable, Sendable {
         package let value: [UInt8]
 
         package init(_ name: String, _ value: [UInt8]) {
-            self.name = name.lowercased()
+            // `lowercased` looks up each character's Unicode properties.
+            let isLowerCase = name.utf8.allSatisfy { $0 < 0x41 || (0x5b..<0x80).contains($0) }
+            self.name = isLowerCase ? name : name.lowercased()
             self.value = value
         }
 
@@ -83,8 +85,7 @@ struct QueryParameters {
     }
 
     func values(of name: String) -> [[UInt8]] {
-        let name = Array(name.utf8)
-        return self.parameters.filter { $0.name == name }.map(\.value)
+        self.parameters.filter { $0.name.elementsEqual(name.utf8) }.map(\.value)
     }
 
     /// Returns the value of a single-valued parameter, or `nil` if it is absent, repeated or not
