@@ -6,28 +6,29 @@ import Synchronization
 /// call itself.
 final class DeadlineTimer: Sendable {
     private let loop: any EventLoop
-    private let sleeping = Mutex<SpawnedTask?>(nil)
+    private let pending = Mutex<(deadline: Instant, task: SpawnedTask)?>(nil)
 
     init(loop: any EventLoop) { self.loop = loop }
 
-    /// Calls `passed` at `deadline`, replacing any earlier timer.
+    /// Ensures that `passed` is called at `deadline` or before. It must then arm the next deadline.
+    /// The earliest deadline wins, so callers on different threads may arrive in any order.
     func arm(_ deadline: Instant, passed: @escaping @Sendable () -> Void) {
-        let loop = self.loop
-        let task = loop.spawn {
-            do { try await loop.sleep(for: deadline - loop.now) } catch { return }
-            passed()
+        let replaced = self.pending.withLock { pending -> SpawnedTask? in
+            if let pending, pending.deadline <= deadline { return nil }
+            let replaced = pending?.task
+            pending = (
+                deadline, self.loop.spawn { await self.sleep(until: deadline, then: passed) }
+            )
+            return replaced
         }
-        self.replace(with: task)
+        replaced?.cancel()
     }
 
-    func disarm() { self.replace(with: nil) }
+    func disarm() { self.pending.withLock { $0.take() }?.task.cancel() }
 
-    private func replace(with task: SpawnedTask?) {
-        let before = self.sleeping.withLock { sleeping in
-            let before = sleeping
-            sleeping = task
-            return before
-        }
-        before?.cancel()
+    private func sleep(until deadline: Instant, then passed: () -> Void) async {
+        do { try await self.loop.sleep(for: deadline - self.loop.now) } catch { return }
+        self.pending.withLock { if $0?.deadline == deadline { $0 = nil } }
+        passed()
     }
 }

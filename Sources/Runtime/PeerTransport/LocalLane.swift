@@ -15,7 +15,6 @@ final class LocalLane: Sendable {
     private struct State {
         var calls: [UInt64: Call] = [:]
         var lastCall: UInt64 = 0
-        var armedDeadline: Instant?
         var messages = Fifo<(kind: UInt16, bytes: [UInt8])>()
         var messageBytes = 0
         var isDelivering = false
@@ -88,19 +87,13 @@ final class LocalLane: Sendable {
     }
 
     private func arm(_ deadline: Instant) {
-        let isEarlier = self.state.withLock { state in
-            if let armed = state.armedDeadline, armed <= deadline { return false }
-            state.armedDeadline = deadline
-            return true
-        }
-        if isEarlier { self.timer.arm(deadline) { [weak self] in self?.deadlinePassed() } }
+        self.timer.arm(deadline) { [weak self] in self?.deadlinePassed() }
     }
 
     private func deadlinePassed() {
         let now = self.context.loop.now
-        let late = self.state.withLock { state in
-            state.armedDeadline = nil
-            return state.calls.filter { $0.value.deadline <= now }.keys.sorted()
+        let late = self.state.withLock {
+            $0.calls.filter { $0.value.deadline <= now }.keys.sorted()
         }
         for id in late { self.finish(id, .failure(.deadlineExceeded(mayHaveRun: true))) }
         let next = self.state.withLock { $0.calls.values.map(\.deadline).min() }

@@ -28,7 +28,7 @@ package struct PeerCredentials: Sendable {
 /// calls, and passes calls to itself directly to its responder.
 ///
 /// It can be called from any loop. The connections run on `loop`, so callers there avoid a thread
-/// switch. A node that makes many calls from other loops should create an instance for each.
+/// switch. Only outgoing bulk lanes run on the other loops.
 package final class PeerConnections: Peers {
     private struct State {
         var peers: [NodeID: Peer] = [:]
@@ -200,8 +200,9 @@ package final class PeerConnections: Peers {
     private func peer(_ node: NodeID, at address: SocketAddress) -> Peer {
         func lane(_ lane: Lane) -> PeerLane {
             PeerLane(
-                node: node, lane: lane, address: address, context: self.context,
-                budget: self.responseBudget, events: self.events)
+                node: node, lane: lane, address: address,
+                context: self.context.context(for: lane, to: node), budget: self.responseBudget,
+                events: self.events)
         }
         return Peer(control: lane(.control), bulk: lane(.bulk))
     }

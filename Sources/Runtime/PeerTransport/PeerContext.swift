@@ -6,7 +6,7 @@ import Telemetry
 /// The dependencies shared by all parts of a node's transport.
 struct PeerContext: Sendable {
     let environment: any Environment
-    let loop: any EventLoop
+    var loop: any EventLoop
     let security: any ChannelSecurity
     let node: NodeID
     let cluster: ClusterID
@@ -14,6 +14,16 @@ struct PeerContext: Sendable {
     let limits: PeerLimits
     let metrics: PeerMetrics
     let log: Logger
+
+    /// Returns the context for an outgoing connection. Bulk lanes are spread over the other loops,
+    /// so that chunks don't delay Raft messages.
+    func context(for lane: Lane, to node: NodeID) -> PeerContext {
+        let others = self.environment.loops.filter { $0 !== self.loop }
+        guard lane == .bulk, !others.isEmpty else { return self }
+        var context = self
+        context.loop = others[Int(node.rawValue) % others.count]
+        return context
+    }
 
     func randomNumber() -> UInt64 {
         self.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }

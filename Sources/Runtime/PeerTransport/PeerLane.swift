@@ -9,7 +9,7 @@ import Wire
 /// the connection open after its first use.
 ///
 /// Callers may be on any loop, so the state machine is guarded by a lock that is never held across
-/// a wait. The connection runs on the transport's loop.
+/// a wait. The connection runs on the context's loop.
 final class PeerLane: Sendable {
     let node: NodeID
     let lane: Lane
