@@ -230,10 +230,10 @@ let all: [Target] = [
     module(
         "Sources/Programs/Node",
         """
-        Backup CacheNode Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
-        DriveAccess EdgeNode Formats Gateway HTTPSyntax HTTPTransport Health IORuntime MetaNode
-        ObjectAccess OrderedStorage PeerTransport Placement Primitives Settings Signing StoreNode
-        Telemetry Wire
+        Backup CacheNode CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient Consensus
+        Cryptography DriveAccess EdgeNode Formats Gateway HTTPSyntax HTTPTransport Health IORuntime
+        MetaNode ObjectAccess OrderedStorage PeerTransport Placement Primitives Settings Signing
+        StoreNode Telemetry Wire
         """),
     program(
         "Sources/Programs/holdfast",

@@ -214,11 +214,10 @@ package struct StoreOptions: Sendable, Equatable {
     package var families: [Family]
     /// Whether writes go through a write-ahead log (`.synced`, `.buffered`) or not (`.unlogged`).
     package var isLogged: Bool
-    package var cacheBytes: Int
-    package init(families: [Family], isLogged: Bool, cacheBytes: Int = 32 << 20) {
+
+    package init(families: [Family], isLogged: Bool) {
         self.families = families
         self.isLogged = isLogged
-        self.cacheBytes = cacheBytes
     }
 }
 

@@ -201,3 +201,5 @@ void holdfast_keep_large_buffers(void) {
     mallopt(M_TRIM_THRESHOLD, 64 << 20);
     mallopt(M_TOP_PAD, 16 << 20);
 }
+
+void holdfast_release_free_memory(void) { malloc_trim(0); }

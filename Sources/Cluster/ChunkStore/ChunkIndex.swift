@@ -86,7 +86,7 @@ package struct ChunkIndex: Sendable {
     static let segments = Family(index: 2, name: "segments")
     static let dead = Family(index: 3, name: "remains")  // A legacy name on disk.
     package static let options = StoreOptions(
-        families: [chunks, metadata, segments, dead], isLogged: false, cacheBytes: 8 << 20)
+        families: [chunks, metadata, segments, dead], isLogged: false)
     private static let watermarkKey = Array("watermark".utf8)
     private static let totalsKey = Array("totals".utf8)
 

@@ -247,9 +247,11 @@ package actor MetaNode {
         self.countTicks()
         for item in work { self.take(item) }
         for group in self.groupOrder {
-            guard !self.isStopped, let driver = self.groups[group] else { continue }
+            guard !self.isStopped, let driver = self.groups[group],
+                driver.mayHaveEffects || !driver.evaluator.isIdle
+            else { continue }
             driver.evaluator.advance(driver, on: self)
-            self.perform(driver.replica.drain(), driver)
+            self.perform(driver.drain(), driver)
         }
         guard !self.isStopped else { return }
         self.sendAll()

@@ -52,12 +52,7 @@ package struct MetaSettings: Sendable {
     package var masterKeyPeriod: Duration = .seconds(2)
     package var disk = DiskSpaceSettings()
     /// The memory for search indexes, which take about 110 bytes per name.
-    package var searchIndexBytes = Self.defaultSearchIndexBytes
-    package static let defaultSearchIndexBytes = 512 << 20
-
-    /// The size of the block cache that all states share. A read that hits it is answered on the
-    /// event loop.
-    static let cacheBytes = 64 << 20
+    package var searchIndexBytes = 256 << 20
 
     /// The exit status after a failed write to the log or a state.
     package static let logFailureStatus: Int32 = 70
@@ -119,6 +114,8 @@ package struct MetaLogSettings: Sendable, Equatable {
     package var reclaimBytes = 1 << 20
     /// The bytes of applied entries that each log keeps in memory for lagging followers.
     package var cachedBytes = 16 << 20
+    /// While a leader has uncommitted entries, it waits for this many proposals to start another.
+    package var minBatch = 16
     /// A leader evaluates no more commands while its log has this many unapplied entries or bytes.
     package var overlayEntries = 256
     package var overlayBytes = 16 << 20

@@ -10,7 +10,7 @@ import Primitives
 /// throws, so the caller must call one of them before it acts on the absence of an entry.
 package final class SyncTrees {
     package static let storeOptions = StoreOptions(
-        families: [SyncStateFormat.family], isLogged: true, cacheBytes: 16 << 20)
+        families: [SyncStateFormat.family], isLogged: true)
     /// The maximum depth of a path. It is twice what a drive allows.
     package static let maxDepth = 128
     static let maxSentChanges = 4

@@ -37,7 +37,8 @@ package final class CacheNode: Sendable {
         logger: Logger
     ) {
         let follower = LeaseFollower(
-            origin, loop: environment.loops[0], registry: registry, logger: logger)
+            origin, capacityBytes: settings.leaseCacheBytes, loop: environment.loops[0],
+            registry: registry, logger: logger)
         let responder = CacheResponder(
             environment: environment,
             client: LeaseClient(origin: origin, follower: follower, blocks: blocks),

@@ -32,7 +32,7 @@ final class LeaseFollower: Sendable {
     private typealias Watched = (transfer: LeaseTransfer, access: AccessLease)
 
     private struct State {
-        var cache = LeaseCache<ContentLease>(capacityBytes: LeaseFollower.capacityBytes)
+        var cache: LeaseCache<ContentLease>
         /// The requests that are at the edge, with those that wait for their answers.
         var requests: [ReuseKey: [OneShot<Bool>]] = [:]
         var transfers: [UInt64: Watched] = [:]
@@ -42,7 +42,6 @@ final class LeaseFollower: Sendable {
         var isStopped = false
     }
 
-    private static let capacityBytes = 64 << 20
     /// An allowance for the indexes, and for each chunk of a lease with its key.
     private static let overheadBytes = 256
     /// The edge holds a poll for at most a second. The rest covers a new connection's handshakes.
@@ -55,9 +54,13 @@ final class LeaseFollower: Sendable {
     private let loop: any EventLoop
     private let logger: Logger
     private let unreportedHits: Counter
-    private let state = Mutex(State())
+    private let state: Mutex<State>
 
-    init(_ origin: OriginClient, loop: any EventLoop, registry: MetricsRegistry, logger: Logger) {
+    init(
+        _ origin: OriginClient, capacityBytes: Int, loop: any EventLoop, registry: MetricsRegistry,
+        logger: Logger
+    ) {
+        self.state = Mutex(State(cache: LeaseCache(capacityBytes: capacityBytes)))
         self.origin = origin
         self.loop = loop
         self.logger = logger

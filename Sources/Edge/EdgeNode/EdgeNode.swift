@@ -87,7 +87,10 @@ package final class EdgeNode: Sendable {
         // A request goes to the first API that handles it, and otherwise to S3.
         let apis: [any EdgeAPI] = [
             signedURLs,
-            FilesAPI(drives: drives, accounts: accounts, users: users, links: links) {
+            FilesAPI(
+                drives: drives, accounts: accounts, users: users, links: links,
+                budgetBytes: settings.requestBudgetBytes
+            ) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
             NextcloudAPI(dav, logger: logger),
@@ -104,9 +107,10 @@ package final class EdgeNode: Sendable {
                 access: access, authenticator: authenticator, users: users, reads: drives.reads,
                 region: settings.region),
             web: web, crossOrigin: CrossOriginGate(buckets: access.buckets),
-            limits: self.limits, leases: LeaseTable(access, links: links, registry: registry),
-            metrics: EdgeMetrics(registry), logger: self.logger,
-            settings: settings)
+            limits: self.limits,
+            leases: LeaseTable(
+                access, links: links, capacityBytes: settings.leaseCacheBytes, registry: registry),
+            metrics: EdgeMetrics(registry), logger: self.logger, settings: settings)
         let isLowOnMemory = { @Sendable in access.blocks.budget.isLowOnMemory }
         self.plain = HTTPServer(
             environment, settings: settings.http, responder: router, isLowOnMemory: isLowOnMemory)

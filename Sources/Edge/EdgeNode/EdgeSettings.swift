@@ -17,6 +17,10 @@ package struct EdgeSettings: Sendable {
     package var clientRequests = 5_000
     /// The bytes per second allowed for one address or session across all edges; 0 is unlimited.
     package var clientBytes = 0
+    /// The memory for leases.
+    package var leaseCacheBytes = 32 << 20
+    /// The memory for the bodies that the files API buffers, and again for parsing them.
+    package var requestBudgetBytes = 128 << 20
     /// Whether every request is logged, whatever the log level.
     package var logsAccess = false
 

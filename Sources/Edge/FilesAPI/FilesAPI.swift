@@ -36,7 +36,7 @@ package struct FilesAPI: EdgeAPI {
     private let accounts: Accounts
     private let users: UserAuthenticator
     private let urls: DriveURLs
-    private let budgets = RequestMemory.Budgets()
+    private let budgets: RequestMemory.Budgets
 
     /// Returns whether a web page from another origin may use the session cookie of a request to
     /// this host.
@@ -45,11 +45,12 @@ package struct FilesAPI: EdgeAPI {
 
     private let mayUseSession: SessionSharing
 
+    /// - Parameter budgetBytes: The memory for buffered bodies, and again for parsing them.
     package init(
         drives: DriveAccess, accounts: Accounts, users: UserAuthenticator,
-        links: LinkAuthenticator,
-        mayUseSession: @escaping SessionSharing
+        links: LinkAuthenticator, budgetBytes: Int, mayUseSession: @escaping SessionSharing
     ) {
+        self.budgets = RequestMemory.Budgets(eachBytes: budgetBytes)
         self.drives = drives
         self.accounts = accounts
         self.users = users

@@ -12,8 +12,13 @@ import Synchronization
 final class RequestMemory {
     /// The budgets that all requests of an edge share.
     struct Budgets: Sendable {
-        fileprivate let bodies = FairBudget()
-        fileprivate let work = FairBudget()
+        fileprivate let bodies: FairBudget
+        fileprivate let work: FairBudget
+
+        init(eachBytes: Int) {
+            self.bodies = FairBudget(totalBytes: eachBytes)
+            self.work = FairBudget(totalBytes: eachBytes)
+        }
     }
 
     /// The largest window of a compressed body. A shorter body uses only its own length of it.
@@ -72,10 +77,9 @@ final class RequestMemory {
     }
 }
 
-/// A memory budget of which each user can hold only a share.
+/// A memory budget of which each user can hold only a quarter, or enough for the largest request.
 private final class FairBudget: Sendable {
-    private static let totalBytes = 256 << 20
-    private static let shareBytes = 64 << 20
+    private static let minShareBytes = 48 << 20
 
     struct Reservation {
         let budget: FairBudget
@@ -86,13 +90,19 @@ private final class FairBudget: Sendable {
     }
 
     private struct Share {
-        let budget = ByteBudget(limitBytes: FairBudget.shareBytes)
+        let budget: ByteBudget
         /// The reservations that are held or awaited. The share is dropped with the last one.
         var reservationCount = 0
     }
 
-    private let total = ByteBudget(limitBytes: FairBudget.totalBytes)
+    private let total: ByteBudget
+    private let shareBytes: Int
     private let shares = Mutex<[UserName: Share]>([:])
+
+    init(totalBytes: Int) {
+        self.total = ByteBudget(limitBytes: totalBytes)
+        self.shareBytes = max(totalBytes / 4, Self.minShareBytes)
+    }
 
     /// Waits for bytes, or returns `nil` on timeout or cancellation. A user's excess requests wait
     /// for the share, where they don't delay other users.
@@ -100,7 +110,7 @@ private final class FairBudget: Sendable {
         _ sizeBytes: Int, for user: UserName, on loop: any EventLoop, by deadline: Instant
     ) async -> Reservation? {
         let share = self.shares.withLock { shares in
-            var share = shares[user] ?? Share()
+            var share = shares[user] ?? Share(budget: ByteBudget(limitBytes: self.shareBytes))
             share.reservationCount += 1
             shares[user] = share
             return share.budget

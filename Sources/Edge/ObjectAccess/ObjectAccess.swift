@@ -179,7 +179,7 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     package var intakeBudgetBytes = 64 << 20
     /// How long an upload in progress waits for more of that memory.
     package var intakeTimeout: Duration = .seconds(30)
-    /// The size of the block cache. It shrinks by the bytes that readers hold.
+    /// The initial size of the block cache. It shrinks by the bytes that readers hold.
     package var cacheBytes = 128 << 20
     package var diskCache = DiskCacheSettings()
     /// The size of the cache for heads, inline objects and missing keys.

@@ -50,6 +50,7 @@ package final class CacheNodeProcess: Sendable {
             configuration: configuration, process: ProcessMetrics(startup), origin: origin,
             blocks: blocks,
             node: node)
+        MemoryWatch(startup: startup, blocks: blocks).start()
         origin.start { source.cacheReport }
         self.admin = try await startup.startAdmin(source) {
             node.dropLeases()

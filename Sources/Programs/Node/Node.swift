@@ -57,6 +57,7 @@ package final class Node: Sendable {
         let node = try await Node(startup)
         node.loop.spawn { await versions.follow(node.cluster, from: saved) }
         node.loop.spawn { await node.joinCluster() }
+        MemoryWatch(startup: startup, blocks: node.access.blocks).start()
         node.janitor?.start()
         node.status.start()
         return node

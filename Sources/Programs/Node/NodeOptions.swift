@@ -4,6 +4,7 @@ import ChunkProtocol
 import EdgeNode
 import MetaNode
 import ObjectAccess
+import PeerTransport
 import Settings
 import StoreNode
 import Telemetry
@@ -34,7 +35,9 @@ package struct NodeOptions: Sendable {
     package var slotMoves = SlotMoveSettings()
     package var placement = PlacementSettings()
     package var disk = DiskSpaceSettings()
-    package var searchIndexBytes = MetaSettings.defaultSearchIndexBytes
+    package var peers = PeerLimits()
+    /// The limit on the process's resident memory. Setting it sizes the caches and budgets.
+    package var memoryBytes = 1 << 30 { didSet { self.divideMemory() } }
     package var janitor = JanitorSettings()
     package var backups = BackupSchedule()
     /// The size at which the chunk store starts a new segment.
@@ -46,7 +49,34 @@ package struct NodeOptions: Sendable {
     package init(identityDirectory: String, dataDirectory: String) {
         self.identityDirectory = identityDirectory
         self.dataDirectory = dataDirectory
+        self.divideMemory()
     }
+
+    // MARK: Memory
+
+    private static let minMemoryBytes = 256 << 20
+
+    /// The size of RocksDB's block cache. A read that hits it is answered on the event loop.
+    package var databaseCacheBytes: Int { self.memoryBytes / 8 }
+    package var searchIndexBytes: Int { self.memoryBytes / 4 }
+
+    /// Sets the most that each part may use. They are rarely full, and `MemoryWatch` gives whatever
+    /// they leave to the block cache. ops/reference/memory.md lists the shares.
+    private mutating func divideMemory() {
+        let (total, transfers) = (self.memoryBytes, self.memoryBytes / 32 * 3)
+        self.access.cacheBytes = total / 4
+        self.access.headCacheBytes = total / 16
+        self.edge.leaseCacheBytes = total / 32
+        self.log.cachedBytes = total / 128
+        // Enough for the largest requests of two users, and for five hundred stalled downloads.
+        self.edge.requestBudgetBytes = max(total / 8, 96 << 20)
+        self.access.readBudgetBytes = max(transfers, 48 << 20)
+        self.access.intakeBudgetBytes = transfers
+        self.peers.requestBudgetBytes = transfers
+        self.peers.responseBudgetBytes = transfers
+    }
+
+    // MARK: Reading
 
     var supportedVersions: ClosedRange<ClusterVersion> {
         ClusterVersion.supported.lowerBound...ClusterVersion(self.maxClusterVersion)
@@ -62,6 +92,9 @@ package struct NodeOptions: Sendable {
                 self.backups.location = try RepositoryLocation(
                     destination, variables: sources.variables)
             } catch { throw .conflict("--backup-to: \(error)") }
+        }
+        guard self.memoryBytes >= Self.minMemoryBytes else {
+            throw .conflict("--memory must be at least \(Self.minMemoryBytes >> 20)M")
         }
 
         let minReserve = self.disk.minReserveBytes

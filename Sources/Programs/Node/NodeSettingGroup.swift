@@ -37,6 +37,9 @@ package struct NodeSettingGroup: Sendable {
             .count(
                 "threads", 1...64, \.threadCount,
                 "Event loop threads. The default is capped at the number of processors."),
+            .size(
+                "memory", \.memoryBytes,
+                "The node's memory, at least 256M. Caches use whatever the rest leaves free."),
             .logLevel("log-level", \.logLevel, "The minimum severity of log lines."),
             .count(
                 "max-cluster-version", Self.clusterVersions, \.maxClusterVersion,
@@ -65,14 +68,8 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let edge = Self(
-        topic: "node-edge", title: "Caches and client limits",
+        topic: "node-edge", title: "Links and client limits",
         settings: [
-            .mebibytes(
-                "cache-mib", 0...1_048_576, \.access.cacheBytes,
-                "Memory for cached blocks of objects."),
-            .mebibytes(
-                "metadata-cache-mib", 1...65_536, \.access.headCacheBytes,
-                "Memory for cached object metadata, small objects and missing keys."),
             // Below two seconds, edges would query their groups constantly. A minute is the longest
             // that the response to a link may be cached.
             .duration(
@@ -101,7 +98,7 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let diskCache = Self(
-        topic: "node-cache", title: "Disk cache and search index",
+        topic: "node-cache", title: "Disk cache",
         settings: [
             .directory(
                 "cache-dir", \.access.diskCache.directory,
@@ -111,9 +108,6 @@ package struct NodeSettingGroup: Sendable {
             .size(
                 "cache-size", \.access.diskCache.capacityBytes,
                 "The disk cache's size limit; 0 turns it off. It shrinks if the disk fills."),
-            .mebibytes(
-                "search-index-mib", 1...65_536, \.searchIndexBytes,
-                "A meta node's memory for search indexes. A million names need about 110."),
         ])
 
     private static let proxy = Self(

@@ -106,7 +106,7 @@ struct NodeStartup: Sendable {
             identity: PeerCredentials(
                 node: self.configuration.node, cluster: self.configuration.cluster,
                 security: self.security.peers, address: self.configuration.address),
-            responder: router, metrics: metrics, log: self.logger,
+            responder: router, limits: self.options.peers, metrics: metrics, log: self.logger,
             events: { router.peerChanged($0) })
         peers.revoke(self.security.known.removed)
         return peers

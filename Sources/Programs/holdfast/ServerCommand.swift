@@ -122,7 +122,7 @@ struct ServerCommand {
         {
             throw .identity(path: self.options.identityDirectory, reason: "\(error)")
         }
-        let stores = RocksStoreFactory()
+        let stores = RocksStoreFactory(cacheBytes: self.options.databaseCacheBytes)
         if identity.configuration.roles.contains(.cache) {
             let process = try await CacheNodeProcess(
                 identity, self.options, security: security, in: environment, stores: stores)

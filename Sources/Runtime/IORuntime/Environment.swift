@@ -23,6 +23,9 @@ package protocol Environment: AnyObject, Sendable {
     /// The resident memory of the process, or `nil` if it is unknown.
     var residentBytes: UInt64? { get }
 
+    /// Returns the allocator's free memory to the system. Blocking.
+    func releaseFreeMemory()
+
     /// Returns cryptographically secure random bytes. In simulation they come from the seed.
     func randomBytes(_ count: Int) -> [UInt8]
 
@@ -119,6 +122,7 @@ package struct SpawnedTask: Sendable {
 
 extension Environment {
     package var residentBytes: UInt64? { nil }
+    package func releaseFreeMemory() {}
 
     /// Runs throwing work on a thread that may block, and rethrows its error.
     package func blocking<Value: Sendable, Failure: Error>(

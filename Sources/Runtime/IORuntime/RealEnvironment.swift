@@ -63,6 +63,8 @@ package final class RealEnvironment: Environment {
         return UInt64(String(decoding: field, as: UTF8.self)).map { $0 * UInt64(getpagesize()) }
     }
 
+    package func releaseFreeMemory() { holdfast_release_free_memory() }
+
     package func randomBytes(_ count: Int) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             guard let base = buffer.baseAddress else { return }

@@ -142,21 +142,21 @@ package final class RocksStore: OrderedStore {
     }
 }
 
-/// Opens RocksDB stores that share background threads and one block cache, whose size is the
-/// largest that any store requested. A process has one factory.
+/// Opens RocksDB stores that share background threads and one block cache. A process has one
+/// factory.
 ///
 /// `@unchecked Sendable`: the cache pointer is immutable, and the cache is thread-safe.
 package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
     private let cache: OpaquePointer
-    private let cacheBytes = Mutex(0)
 
     /// The initial size of the cache, which determines its number of shards.
     private static let initialCacheBytes = 8 << 20
 
-    package init() {
+    package init(cacheBytes: Int = 16 << 20) {
         guard let cache = rocksdb_cache_create_lru(Self.initialCacheBytes) else {
             brokenInvariant("cannot allocate the block cache")
         }
+        rocksdb_cache_set_capacity(cache, cacheBytes)
         self.cache = cache
     }
 
@@ -171,10 +171,6 @@ package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
         _ directory: String, _ options: StoreOptions
     ) throws(StoreError) -> any OrderedStore {
         try options.check()
-        self.cacheBytes.withLock { bytes in
-            bytes = max(bytes, options.cacheBytes)
-            rocksdb_cache_set_capacity(self.cache, bytes)
-        }
         let free = try freeBytes(beside: directory)
         let needed = RocksTuning.of(options).openingBytes
         guard free >= needed else {

@@ -146,6 +146,7 @@ package struct SimulationPlan: Sendable {
         vary(&cluster.segmentBytes, 8 << 20)
         vary(&cluster.placement.rowsPerStep, 8)
         vary(&cluster.placement.chunksPerCommand, 4)
+        vary(&cluster.log.minBatch, 1, 2)
         (self.cluster, self.generator) = (cluster, generator)
     }
 }

@@ -78,10 +78,36 @@ struct EvaluationScenarioTests {
         return (results, count)
     }
 
+    @Test func `commands that arrive while an entry is uncommitted share the next entries`() throws
+    {
+        let world = try MetaWorld(seed: 23)
+        try world.run {
+            let leader = try await Self.leader(among: world.machines, in: world)
+            let (process, results) = (try #require(world.process(leader)), Results())
+            _ = try await Self.allocate(at: leader, in: world)
+            let before = try #require(try await Self.status(of: leader, in: world)).last.index
+            for other in world.machines where other !== leader {
+                world.simulator.network.clog(from: other, to: leader, for: .milliseconds(300))
+            }
+            for _ in 0..<20 {
+                process.environment.simulatedLoops[0].spawn {
+                    let number = await Self.allocate(process)
+                    results.all.withLock { $0.append(number) }
+                }
+                try await world.simulator.loop.sleep(for: .milliseconds(10))
+            }
+            try await world.waitAsync("all results") { results.all.withLock { $0.count == 20 } }
+            #expect(results.all.withLock { Set($0.compactMap { $0 }).count } == 20)
+            // The first command alone, a batch of sixteen, and the rest after the commit.
+            let after = try #require(try await Self.status(of: leader, in: world)).last.index
+            #expect(after.rawValue - before.rawValue == 3)
+        }
+    }
+
     @Test func `a leader dies with a full overlay, and its successor continues from those rows`()
         throws
     {
-        let world = try MetaWorld(seed: 21)
+        let world = try MetaWorld(seed: 21) { $0.minBatch = 1 }
         try world.run {
             let leader = try await Self.leader(among: world.machines, in: world)
             let others = world.machines.filter { $0 !== leader }
@@ -101,7 +127,9 @@ struct EvaluationScenarioTests {
     @Test func `the overwritten rows of a deposed leader are never seen, even if it leads again`()
         throws
     {
-        let world = try MetaWorld(seed: 22, preferredLeaders: [.system: NodeID(1)])
+        let world = try MetaWorld(seed: 22, preferredLeaders: [.system: NodeID(1)]) {
+            $0.minBatch = 1
+        }
         try world.run {
             let (leader, others) = (world.machines[0], Array(world.machines[1...]))
             _ = try await Self.leader(among: [leader], in: world)

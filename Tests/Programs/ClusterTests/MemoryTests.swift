@@ -9,13 +9,12 @@ private let programs =
 extension ClusterTests {
     /// A short run of `ops/bench/memory`, which normally uses 10 GB, 50 GB and 1,000 clients.
     @Test(.long)
-    func `large bodies and slow clients don't increase memory use`() async throws {
-        try await withCluster { fixture in
+    func `large bodies and slow clients don't take a node over its memory limit`() async throws {
+        try await withCluster(arguments: ["--memory", "256M"]) { fixture in
             let output = try await fixture.run(
                 "python3",
                 [
                     "\(programs)/memory", "--cluster", fixture.cluster.plan.directory,
-                    "--cache-mib", "128",
                     "--body-mib", "512", "--clients", "300", "--seconds", "6", "body", "slow",
                 ])
             #expect(output.contains("body: 512 MiB up"))

@@ -53,12 +53,12 @@ import Testing
     @Test func `edge settings reach their properties`() throws {
         let options = try self.options(
             """
-            --cache-mib 6MiB --metadata-cache-mib 7 --link-staleness 3s --max-body-mib 8
+            --memory 2G --link-staleness 3s --max-body-mib 8
             --domains Files.Example.com,s3.example.com --client-request-rate 9 --client-rate-mib 10
             --max-client-connections 11 --compression off
             """)
-        #expect(options.access.cacheBytes == 6 << 20)
-        #expect(options.access.headCacheBytes == 7 << 20)
+        #expect(options.access.headCacheBytes == 128 << 20)
+        #expect(options.access.intakeBudgetBytes == 192 << 20)
         #expect(options.access.boundedAge == .seconds(3))
         #expect(options.access.maxBodyBytes == 8 << 20)
         #expect(options.edge.domains == ["files.example.com", "s3.example.com"])
@@ -124,7 +124,7 @@ import Testing
 
     @Test(arguments: [
         "--threads 0", "--log-level loud", "--compression yes", "--domains files_example.com",
-        "--domains 192.0.2.1", "--metadata-cache-mib 0", "--link-staleness 1s",
+        "--domains 192.0.2.1", "--memory 255M", "--memory 0", "--link-staleness 1s",
         "--link-staleness 2m", "--raft-retention-entries 999", "--raft-retention-mib 0",
         "--snapshot-rate-mib -1", "--snapshot-rate-mib fast", "--invalidation-log-entries 1023",
         "--deletion-grace 366d", "--audit-interval 8d", "--cache-size 10", "--cache-size -1G",

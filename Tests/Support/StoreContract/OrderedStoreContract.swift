@@ -120,7 +120,7 @@ struct OpenStore {
 
 extension OrderedStoreContract {
     func options(isLogged: Bool) -> StoreOptions {
-        StoreOptions(families: OpenStore.families, isLogged: isLogged, cacheBytes: 4 << 20)
+        StoreOptions(families: OpenStore.families, isLogged: isLogged)
     }
 
     func open(_ directory: String, isLogged: Bool) throws -> OpenStore {

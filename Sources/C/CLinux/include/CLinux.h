@@ -192,6 +192,8 @@ int holdfast_raise_descriptor_limit(uint64_t *_Nonnull limit);
 /// Tunes malloc to reuse chunk-sized buffers across threads, instead of returning them to the
 /// kernel and faulting them in again. Call it before starting threads.
 void holdfast_keep_large_buffers(void);
+/// Returns the heap's free pages to the kernel.
+void holdfast_release_free_memory(void);
 /// Returns the width of the terminal in columns, or 0 if the descriptor is not a terminal.
 int holdfast_terminal_columns(int descriptor);
 char *_Nullable *_Nonnull holdfast_environment(void);

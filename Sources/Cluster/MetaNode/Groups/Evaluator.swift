@@ -20,6 +20,8 @@ final class Evaluator {
         /// `nil` once the caller has been resumed.
         var answer: UnsafeContinuation<ProposeResponse?, Never>?
 
+        var sizeBytes: Int { self.request.commands.reduce(0) { $0 + $1.count } }
+
         mutating func refuse(_ refusal: GroupRefusal) {
             self.answer.take()?.resume(returning: .refused(refusal))
         }
@@ -49,6 +51,8 @@ final class Evaluator {
 
     /// When the evaluation in progress began, or `nil` if there is none.
     var runningSince: Instant? { self.running?.since }
+
+    var isIdle: Bool { self.running == nil && self.waiting.isEmpty }
 
     /// Returns whether the replica may apply entries. Once another leader's entries can be among
     /// them, they would change the state under an evaluation.
@@ -105,9 +109,17 @@ final class Evaluator {
         let unapplied = driver.replica.unappliedSize
         if unapplied.count == 0 { self.overlay = LogOverlay() }
         guard !self.waiting.isEmpty, unapplied.count < meta.settings.log.overlayEntries,
-            unapplied.bytes < meta.settings.log.overlayBytes
+            unapplied.bytes < meta.settings.log.overlayBytes,
+            !driver.replica.hasUncommittedEntries || self.hasBatch(by: meta.settings)
         else { return }
         self.start(at: position, driver, on: meta)
+    }
+
+    /// Returns whether enough is waiting to be worth an entry, which costs the replicas several
+    /// times as much as a small command. Less waits for the commit, as in Nagle's algorithm.
+    private func hasBatch(by settings: MetaSettings) -> Bool {
+        self.waiting.count >= settings.log.minBatch
+            || self.waiting.reduce(0) { $0 + $1.sizeBytes } >= settings.entryBytes
     }
 
     private func propose(
@@ -168,8 +180,7 @@ final class Evaluator {
         var (taken, seen) = ([Proposal](), 0)
         var (commandCount, sizeBytes) = (0, 0)
         for var proposal in self.waiting {
-            let request = proposal.request
-            let size = request.commands.reduce(0) { $0 + $1.count }
+            let (request, size) = (proposal.request, proposal.sizeBytes)
             guard
                 taken.isEmpty
                     || commandCount + request.commands.count <= meta.settings.commandsPerEntry

@@ -11,7 +11,9 @@ final class GroupDriver {
     let group: GroupID
     /// The state machine. A snapshot replaces it while the group is halted.
     var state: GroupState
-    var replica: RaftReplica
+    var replica: RaftReplica { didSet { self.mayHaveEffects = true } }
+    /// Whether the replica has changed since it was last drained.
+    private(set) var mayHaveEffects = true
     /// The log's metadata as of the last queued write.
     var metadata: RaftLogTables.Metadata
     let evaluator = Evaluator()
@@ -98,6 +100,11 @@ final class GroupDriver {
             of: state.group, members: members, randomness: environment.randomBytes(8))
         return RaftReplica(
             settings: configuration, hardState: hardState, log: log, applied: applied)
+    }
+
+    func drain() -> Effects {
+        defer { self.mayHaveEffects = false }
+        return self.replica.drain()
     }
 
     /// The last entry that all voters hold. Zero unless this replica leads.

@@ -187,8 +187,7 @@ extension GroupState {
             invalidationsKept: settings.log.invalidationsKept)
     }
 
-    package static let options = StoreOptions(
-        families: CatalogFamilies.all, isLogged: false, cacheBytes: MetaSettings.cacheBytes)
+    package static let options = StoreOptions(families: CatalogFamilies.all, isLogged: false)
 }
 
 /// An error that prevents a replica or the meta role from starting.
@@ -241,11 +240,9 @@ extension OpenedMeta {
         // Replicas that were added or removed have metadata rows. A founding voter also has
         // replicas without one. A node that joined later learns its replicas from group 0.
         let first = settings.firstConfiguration == .unknown ? [] : settings.groups
-        let groups = try Set(first).union(allMetadata.keys)
-            .filter { allMetadata[$0]?.isRemoved != true }.sorted()
-            .map { group throws(MetaError) in
-                try Group(group, tables, settings, stores, files)
-            }
+        let groups = try Self.openGroups(
+            Set(first).union(allMetadata.keys).filter { allMetadata[$0]?.isRemoved != true },
+            tables, settings, stores, files)
         if groups.contains(where: \.isStoreCorrupt) {
             (self.tables, self.groups) = try directory.salvage(
                 of: groups, allMetadata, from: tables)
@@ -253,6 +250,26 @@ extension OpenedMeta {
             (self.tables, self.groups) = (tables, groups)
         }
         try Self.removeLeftovers(besides: self.groups.map(\.state), settings, files)
+    }
+
+    /// Opens the replicas. If one is damaged, the other states are read in full too. Followers
+    /// hardly read theirs, so damage would stay hidden until one of them leads.
+    private static func openGroups(
+        _ ids: Set<GroupID>, _ tables: RaftLogTables, _ settings: MetaSettings,
+        _ stores: any StoreFactory, _ files: any FileSystem
+    ) throws(MetaError) -> [Group] {
+        let groups = try ids.sorted().map { id throws(MetaError) in
+            try Group(id, tables, settings, stores, files)
+        }
+        guard !settings.isAfterDiskFailure, groups.contains(where: { !$0.finding.isHealthy })
+        else { return groups }
+        var thorough = settings
+        thorough.isAfterDiskFailure = true
+        return try groups.map { group throws(MetaError) in
+            guard group.finding.isHealthy else { return group }
+            group.state.store.close()
+            return try Group(group.state.group, tables, thorough, stores, files)
+        }
     }
 
     /// Removes obsolete states, outgoing snapshots and stale incoming ones. An incoming snapshot

@@ -21,8 +21,7 @@ package struct RaftLogTables: Sendable {
     package static let log = Family(index: 0, name: "log")
     package static let hard = Family(index: 1, name: "hard")
     package static let node = Family(index: 2, name: "node")
-    package static let options = StoreOptions(
-        families: [log, hard, node], isLogged: true, cacheBytes: 8 << 20)
+    package static let options = StoreOptions(families: [log, hard, node], isLogged: true)
 
     package let store: any OrderedStore
 

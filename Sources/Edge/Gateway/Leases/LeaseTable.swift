@@ -24,7 +24,6 @@ package final class LeaseTable: Sendable {
         var contact: (first: Instant, last: Instant)?
     }
 
-    private static let capacityBytes = 64 << 20
     /// The lifetime of a lease whose URL and object don't limit it.
     private static let maxLifetime: Duration = .seconds(86_400)
     /// The maximum age of a credential in a `TTLCache`, which it reaches during an outage.
@@ -43,13 +42,15 @@ package final class LeaseTable: Sendable {
     private let issued: Counter
     private let hits: Counter
 
-    package init(_ access: ObjectAccess, links: LinkAuthenticator, registry: MetricsRegistry) {
+    package init(
+        _ access: ObjectAccess, links: LinkAuthenticator, capacityBytes: Int,
+        registry: MetricsRegistry
+    ) {
         self.links = links
         self.access = access
         self.streams = GroupStreams(access)
         let epoch = Self.randomNumber(access.environment) | 1
-        self.state = Mutex(
-            State(index: LeaseIndex(capacityBytes: Self.capacityBytes, epoch: epoch)))
+        self.state = Mutex(State(index: LeaseIndex(capacityBytes: capacityBytes, epoch: epoch)))
         self.issued = registry.counter(
             "holdfast_edge_leases_issued_total", help: "Leases issued to cache nodes.")
         self.hits = registry.counter(

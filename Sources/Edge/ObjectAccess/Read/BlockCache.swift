@@ -21,11 +21,17 @@ package final class BlockCache: Sendable {
 
     private struct State {
         var blocks: SieveCache<BlockKey, CachedBlock>
-        var heldByReaders = 0
+        /// The limit on the blocks and `heldByReaders` together.
+        var capacityBytes: Int { didSet { self.fit() } }
+        var heldByReaders = 0 { didSet { self.fit() } }
         /// The fetches in progress, with the readers that are waiting for them.
         var fetching: [BlockKey: [Waiter]] = [:]
         /// The blocks that were recently read in part.
         var touched = SieveCache<BlockKey, Void>(capacityBytes: BlockCache.maxTouched)
+
+        private mutating func fit() {
+            self.blocks.capacityBytes = max(0, self.capacityBytes - self.heldByReaders)
+        }
 
         /// - Parameter isExpected: Whether a reader will come for the block. It then starts as
         ///   visited, or the next insertion could evict it.
@@ -55,13 +61,12 @@ package final class BlockCache: Sendable {
     /// The memory overhead per entry.
     private static let overheadBytes = 128
 
-    private let capacityBytes: Int
     private let state: Mutex<State>
     private let counters: ReadCounters
 
     package init(capacityBytes: Int, counters: ReadCounters) {
-        self.capacityBytes = capacityBytes
-        self.state = Mutex(State(blocks: SieveCache(capacityBytes: capacityBytes)))
+        self.state = Mutex(
+            State(blocks: SieveCache(capacityBytes: capacityBytes), capacityBytes: capacityBytes))
         self.counters = counters
         let blocks = capacityBytes / Self.blockBytes
         let isLarge = blocks >= Self.minBlocksToReadAhead
@@ -72,12 +77,12 @@ package final class BlockCache: Sendable {
     }
 
     /// Shrinks the cache by `bytes` that readers now hold. A negative value returns the capacity.
-    func reserve(by bytes: Int) {
-        self.state.withLock { state in
-            state.heldByReaders += bytes
-            state.blocks.capacityBytes = max(0, self.capacityBytes - state.heldByReaders)
-        }
-    }
+    func reserve(by bytes: Int) { self.state.withLock { $0.heldByReaders += bytes } }
+
+    /// The size of the cached blocks and of what readers hold.
+    var usedBytes: Int { self.state.withLock { $0.blocks.sizeBytes + $0.heldByReaders } }
+
+    func resize(to capacityBytes: Int) { self.state.withLock { $0.capacityBytes = capacityBytes } }
 
     /// Returns a block from the cache, from another reader's fetch, or by calling `fetch`.
     ///
@@ -123,7 +128,7 @@ package final class BlockCache: Sendable {
     }
 
     func describe(in status: inout BlockCacheStatus) {
-        status.memory.capacityBytes = UInt64(self.capacityBytes)
+        status.memory.capacityBytes = UInt64(self.state.withLock { $0.capacityBytes })
         status.memory.usedBytes = UInt64(self.state.withLock { $0.blocks.sizeBytes })
     }
 

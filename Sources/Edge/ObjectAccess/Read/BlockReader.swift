@@ -178,6 +178,12 @@ package final class BlockReader: Sendable {
 
     // MARK: For operators
 
+    /// The memory that the cache and its readers use.
+    package var memoryBytes: Int { self.memory.usedBytes }
+
+    /// Sets the limit on `memoryBytes`, and evicts what exceeds it.
+    package func resizeMemory(to capacityBytes: Int) { self.memory.resize(to: capacityBytes) }
+
     /// What the tiers hold, and what they have served since the process started.
     package var status: BlockCacheStatus {
         var status = BlockCacheStatus(

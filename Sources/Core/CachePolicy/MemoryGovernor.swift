@@ -1,0 +1,55 @@
+/// Sizes a cache so that its process stays within a memory limit, like Ceph's `osd_memory_target`.
+///
+/// The cache gets what the rest of the process leaves free. Measuring that, instead of adding up
+/// budgets, also accounts for libraries, connections and fragmentation.
+package struct MemoryGovernor: Sendable {
+    package struct Decision: Equatable, Sendable {
+        /// The cache's new capacity, or `nil` to keep it.
+        package var capacityBytes: Int?
+        /// Whether the allocator should then return its free memory to the system.
+        package var releasesFreeMemory: Bool
+
+        package init(capacityBytes: Int?, releasesFreeMemory: Bool) {
+            self.capacityBytes = capacityBytes
+            self.releasesFreeMemory = releasesFreeMemory
+        }
+    }
+
+    /// The time between two measurements.
+    package static let period: Duration = .milliseconds(250)
+    /// The number of measurements between two releases, unless the cache shrinks. A release blocks
+    /// the allocator for some milliseconds.
+    private static let releaseInterval = 40
+
+    /// The cache grows until the process has this size. The rest of the limit absorbs the buffers
+    /// that fill between two measurements.
+    private let targetBytes: Int
+    /// The cache shrinks once the process exceeds this size.
+    private let highBytes: Int
+    /// A smaller cache would evict prefetched blocks before they are read.
+    private let minCapacityBytes: Int
+    private var samplesSinceRelease = 0
+
+    package init(limitBytes: Int) {
+        self.targetBytes = limitBytes / 16 * 13
+        self.highBytes = limitBytes / 16 * 14
+        self.minCapacityBytes = limitBytes / 8
+    }
+
+    /// - Parameters:
+    ///   - residentBytes: The memory of the whole process.
+    ///   - cachedBytes: The part of it that the cache uses.
+    package mutating func measured(residentBytes: Int, cachedBytes: Int) -> Decision {
+        let capacity = max(self.minCapacityBytes, cachedBytes + self.targetBytes - residentBytes)
+        self.samplesSinceRelease += 1
+        guard residentBytes > self.targetBytes else {
+            return Decision(capacityBytes: capacity, releasesFreeMemory: false)
+        }
+        // Memory that a burst has freed stays resident, and would keep the cache from growing back.
+        let isShort = residentBytes > self.highBytes
+        let releases =
+            isShort && capacity < cachedBytes || self.samplesSinceRelease >= Self.releaseInterval
+        if releases { self.samplesSinceRelease = 0 }
+        return Decision(capacityBytes: isShort ? capacity : nil, releasesFreeMemory: releases)
+    }
+}

@@ -1,0 +1,34 @@
+import CachePolicy
+import IORuntime
+import ObjectAccess
+import Telemetry
+
+/// Keeps the process within `--memory`, by resizing the block cache as `MemoryGovernor` decides.
+struct MemoryWatch: Sendable {
+    let startup: NodeStartup
+    let blocks: BlockReader
+
+    func start() {
+        self.startup.registry.gauge("holdfast_memory_limit_bytes", help: "The value of --memory.")
+            .set(Int64(self.startup.options.memoryBytes))
+        self.startup.loop.spawn { await self.run() }
+    }
+
+    /// Runs until cancelled. In the simulator, which has no resident size, it returns at once.
+    private func run() async {
+        let (environment, limit) = (self.startup.environment, self.startup.options.memoryBytes)
+        guard environment.residentBytes != nil else { return }
+        var governor = MemoryGovernor(limitBytes: limit)
+        while true {
+            do { try await self.startup.loop.sleep(for: MemoryGovernor.period) } catch { return }
+            // Measuring fails while the process is out of file descriptors.
+            guard let resident = environment.residentBytes else { continue }
+            let decision = governor.measured(
+                residentBytes: Int(resident), cachedBytes: self.blocks.memoryBytes)
+            if let capacity = decision.capacityBytes { self.blocks.resizeMemory(to: capacity) }
+            if decision.releasesFreeMemory {
+                await environment.blocking(.compute) { environment.releaseFreeMemory() }
+            }
+        }
+    }
+}

@@ -1,0 +1,31 @@
+import CachePolicy
+import Testing
+
+/// With a limit of 1,600, the process aims at 1,300, and is short of memory above 1,400.
+struct MemoryGovernorTests {
+    @Test(
+        arguments: [
+            (resident: 300, cached: 0, capacity: 1_000, releases: false),
+            (resident: 1_300, cached: 1_000, capacity: 1_000, releases: false),
+            (resident: 1_400, cached: 1_000, capacity: nil, releases: false),
+            (resident: 1_500, cached: 1_000, capacity: 800, releases: true),
+            (resident: 2_500, cached: 1_000, capacity: 200, releases: true),
+            (resident: 2_500, cached: 200, capacity: 200, releases: false),
+        ] as [(Int, Int, Int?, Bool)])
+    func `the cache gets what the rest of the process leaves free`(
+        resident: Int, cached: Int, capacity: Int?, releases: Bool
+    ) {
+        var governor = MemoryGovernor(limitBytes: 1_600)
+        #expect(
+            governor.measured(residentBytes: resident, cachedBytes: cached)
+                == .init(capacityBytes: capacity, releasesFreeMemory: releases))
+    }
+
+    @Test func `memory that a burst left behind is released every ten seconds`() {
+        var governor = MemoryGovernor(limitBytes: 1_600)
+        let releases = (1...100).filter { _ in
+            governor.measured(residentBytes: 1_350, cachedBytes: 100).releasesFreeMemory
+        }
+        #expect(releases.map { MemoryGovernor.period * $0 } == [.seconds(10), .seconds(20)])
+    }
+}
