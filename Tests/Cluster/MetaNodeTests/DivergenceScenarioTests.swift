@@ -168,6 +168,32 @@ struct DivergenceScenarioTests {
             world.restart(machine)
         }
     }
+
+    @Test func `a start that finds one damaged state also finds corrupt blocks in the others`()
+        throws
+    {
+        let world = try MetaWorld()
+        try world.run {
+            let machine = world.machines[2]
+            let states = try #require(world.process(machine)?.meta.states)
+            let (system, data) = (try #require(states[.system]), try #require(states[Self.group]))
+            try await machine.environment.blocking(.metadata) {
+                // Every start reads the configuration row, but nothing reads the other one.
+                for (state, key, chance) in [(system, UInt8(0x09), 0.0), (data, 0xFE, 1.0)] {
+                    var batch = WriteBatch()
+                    batch.put(CatalogFamilies.rows, [key], [0xFF])
+                    machine.disk.conditions[.misdirectedWrite] = chance
+                    try state.store.write(batch, .unlogged)
+                    machine.disk.conditions[.misdirectedWrite] = 0
+                    try state.store.flush()
+                }
+            }
+            machine.crash()
+            world.restart(machine)
+            try await world.allJoin()
+            #expect(world.process(machine)?.meta.counters.damagedReplicas.value == 2)
+        }
+    }
 }
 
 extension [UInt8] {

@@ -129,7 +129,7 @@ struct SimulationTests {
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: nodes, damage: damage)
             do {
-                for _ in 0..<1000 * nodes { try group.step() }
+                for _ in 0..<1500 * nodes { try group.step() }
                 try finish(&group)
             } catch {
                 Issue.record("seed \(seed), \(nodes) nodes: \(error)")

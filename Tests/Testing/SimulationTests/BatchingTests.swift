@@ -26,7 +26,10 @@ struct BatchingTests {
     }
 
     @Test func `entries of all groups share the syncs of a node`() throws {
-        try Testbed(seed: 31).run { testbed in
+        // Otherwise the commands would share a few large entries.
+        var settings = ClusterSettings()
+        settings.log.minBatch = 1
+        try Testbed(seed: 31, settings).run { testbed in
             let other = SimulatedClient(
                 testbed.cluster, bucket: try #require(BucketName("simulated")))
             _ = try await testbed.retry { _ in await other.createBucket(through: testbed[0]) }
