@@ -93,10 +93,7 @@ package final class EdgeNode: Sendable {
             ) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
-            NextcloudAPI(dav, logger: logger),
-            dav,
-            web,
-            CloudFrontAPI(signedURLs),
+            NextcloudAPI(dav, logger: logger), dav, web, CloudFrontAPI(signedURLs),
         ]
         let router = EdgeRouter(
             environment: environment, cluster: cluster, health: self.health,

@@ -1,7 +1,7 @@
 import Primitives
 
-/// The limits of the transport between nodes. The budgets follow from a node's memory. For the rest,
-/// all nodes of a cluster use the same values.
+/// The limits of the transport between nodes. The budgets follow from a node's memory. For the
+/// rest, all nodes of a cluster use the same values.
 package struct PeerLimits: Sendable {
     /// The maximum size of a request or response head.
     package static let headLimitBytes = 192 << 10
