@@ -63,8 +63,7 @@ package final class EdgeNode: Sendable {
         self.logger = logger
         self.health = HealthEndpoints(cluster)
         let drives = DriveAccess(access, registry: registry, logger: logger)
-        self.drives = drives
-        self.cluster = cluster
+        (self.drives, self.cluster) = (drives, cluster)
         self.failures = FailedSignIns(
             environment: environment, audit: drives.reads, registry: registry, logger: logger)
         let authenticator = RequestAuthenticator(
@@ -103,8 +102,7 @@ package final class EdgeNode: Sendable {
             s3: S3API(
                 access: access, authenticator: authenticator, users: users, reads: drives.reads,
                 region: settings.region),
-            web: web, crossOrigin: CrossOriginGate(buckets: access.buckets),
-            limits: self.limits,
+            web: web, crossOrigin: CrossOriginGate(buckets: access.buckets), limits: self.limits,
             leases: LeaseTable(
                 access, links: links, capacityBytes: settings.leaseCacheBytes, registry: registry),
             metrics: EdgeMetrics(registry), logger: self.logger, settings: settings)

@@ -27,7 +27,7 @@ struct BatchingTests {
 
     @Test func `entries of all groups share the syncs of a node`() throws {
         // Otherwise the commands would share a few large entries.
-        var settings = ClusterSettings()
+        var settings = SimulatedClusterSettings()
         settings.log.minBatch = 1
         try Testbed(seed: 31, settings).run { testbed in
             let other = SimulatedClient(
