@@ -1,6 +1,8 @@
 import Formats
+import IORuntime
 import SimulatedAPI
 import SimulatedRuntime
+import Simulation
 import Testing
 
 /// A chunked upload that the server has accepted, and its content.
@@ -68,6 +70,25 @@ struct Upload: Sendable {
             ])
             expectTrue(try await ben.get("content/ben/films/a.mp4").body == content)
             try await ben.get("uploads").has(["uploads": []])
+        }
+    }
+
+    @Test func `a retry of the last chunk succeeds while the first attempt completes`() throws {
+        try APIClient.run { _, ben in
+            let upload = try await Upload(ben, Self.small, ["path": "ben/a"])
+            let loop = ben.testbed.cluster.clientMachine.environment.loops[0]
+            let file: JSONValue = ["id": upload.document.value("file_id")]
+            // Some of these start before the upload is completed, and commit after it.
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for step in 0..<7 {
+                    group.addTask {
+                        try await upload.put(0, edge: 1 + step % 2).has(["file": file])
+                    }
+                    try await loop.sleep(for: .milliseconds(1 << step))
+                }
+                try await group.waitForAll()
+            }
+            expectEqual(try await ben.content("ben/a"), "three")
         }
     }
 
