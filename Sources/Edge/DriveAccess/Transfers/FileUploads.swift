@@ -92,7 +92,8 @@ package struct FileUploads: Sendable {
             throw .access(.bodyIncomplete)
         }
         guard upload.finished == nil else {
-            return try await self.repeated(chunk, source, upload, name, by: subject, loop, deadline)
+            let sha256 = try await Self.sha256(of: source, maxBytes: size)
+            return try await self.repeated(chunk, sha256, upload, name, by: subject, loop, deadline)
         }
         if name.bucket != subject.user.drive {
             self.drives.require(.writePermission, of: subject) { drives, subject, deadline in
@@ -103,16 +104,23 @@ package struct FileUploads: Sendable {
         var stated = stated
         stated.sizeBytes = size
         let stored: StoredPart
+        var received: [UInt8]?
         do throws(AccessError) {
             stored = try await self.drives.objects.putPart(
                 chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, stated: stated,
-                on: loop, deadline: deadline)
+                on: loop, deadline: deadline
+            ) { received = $0 }
         } catch {
             guard case .noSuchUpload = error else { throw .access(error) }
-            // Another edge may have completed the upload in the meantime.
+            // Another request may have completed the upload, before or after this body was read.
+            let deadline = max(deadline, self.drives.objects.callDeadline)
             let now = try await self.upload(name, of: subject, deadline: deadline)
             guard now.finished != nil else { throw .refused(.noSuchUpload) }
-            return try await self.repeated(chunk, source, now, name, by: subject, loop, deadline)
+            let sha256 =
+                if let received { received } else {
+                    try await Self.sha256(of: source, maxBytes: size)
+                }
+            return try await self.repeated(chunk, sha256, now, name, by: subject, loop, deadline)
         }
         let deadline = max(deadline, loop.now + Self.completionTimeout)
         let now = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
@@ -125,27 +133,35 @@ package struct FileUploads: Sendable {
     /// Handles a chunk that is retried after the upload was completed. Returns `nil` if its content
     /// differs.
     private func repeated(
-        _ chunk: PartNumber, _ source: any BodySource, _ upload: FileUpload, _ name: UploadName,
+        _ chunk: PartNumber, _ sha256: [UInt8], _ upload: FileUpload, _ name: UploadName,
         by subject: Subject, _ loop: any EventLoop, _ deadline: Instant
     ) async throws(DriveError) -> (etag: ObjectETag, file: LocatedItem?)? {
+        // Receiving the body took its own time.
+        let deadline = max(deadline, self.drives.objects.callDeadline)
         // The part rows last as long as the file version that they became.
         let query = ManifestPartsQuery(upload.id.manifest, in: name.bucket, from: chunk, limit: 1)
         guard let part = try await self.drives.query(query, deadline: deadline).first,
-            part.number == chunk
+            part.number == chunk, part.sha256 == sha256
         else { return nil }
+        let file = try await self.complete(upload, name, by: subject, on: loop, deadline: deadline)
+        return (part.etag, file)
+    }
+
+    /// Hashes a body, and stops reading once it is longer than `maxBytes`.
+    private static func sha256(
+        of source: any BodySource, maxBytes: UInt64
+    ) async throws(DriveError) -> [UInt8] {
         var digest = SHA256Digest()
         var receivedBytes: UInt64 = 0
         do throws(BodyError) {
-            while receivedBytes <= part.size {
+            while receivedBytes <= maxBytes {
                 let bytes = try await source.next(upTo: 256 << 10)
                 if bytes.isEmpty { break }
                 digest.update(bytes)
                 receivedBytes += UInt64(bytes.count)
             }
         } catch { throw .access(.source(error)) }
-        guard digest.finish() == part.sha256 else { return nil }
-        let file = try await self.complete(upload, name, by: subject, on: loop, deadline: deadline)
-        return (part.etag, file)
+        return digest.finish()
     }
 
     private static let completionTimeout: Duration = .seconds(30)

@@ -97,12 +97,14 @@ extension ObjectAccess {
     /// Stores a body as a part, replacing any part with the same number. Returns once it is durable
     /// on enough stores and the metadata is committed.
     ///
-    /// - Parameter chunks: See `PutOptions.statedChunks`.
+    /// - Parameters:
+    ///   - chunks: See `PutOptions.statedChunks`.
+    ///   - didRead: Receives the body's SHA-256 once the source is used up, before the commit.
     /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
         _ source: any BodySource, stated: DeclaredBody, chunks: [DeclaredChunk] = [],
-        on loop: any EventLoop, deadline: Instant
+        on loop: any EventLoop, deadline: Instant, didRead: ([UInt8]?) -> Void = { _ in }
     ) async throws(AccessError) -> StoredPart {
         try self.bodies.checkSize(stated)
         // Check before reading the body, so that the client is refused immediately.
@@ -114,6 +116,7 @@ extension ObjectAccess {
             key: key, bucket: open, allowsInline: false, chunks: chunks)
         let body = try await self.bodies.write(
             source, stated, for: destination, on: loop, deadline: deadline)
+        didRead(body.sha256)
         func part(_ source: PartSource) -> PutPart {
             PutPart(
                 upload: UploadName(bucket: bucket, id: id), number: number, size: body.sizeBytes,
