@@ -6,7 +6,8 @@ import Primitives
 ///     {"process":1,"type":"invoke","f":"cas","key":"a","value":[1,2]}
 ///
 /// An `invoke` is followed by the same process's `ok`, `fail` (it had no effect) or `info` (its
-/// outcome is unknown, as it is without any of these). Registers begin as `null`.
+/// outcome is unknown, as it is without any of these). Registers begin as `null`. Events of the
+/// process `"nemesis"`, which are Jepsen's faults, are skipped.
 package struct HistoryFile {
     package struct ParseError: Error, Equatable, CustomStringConvertible {
         /// Counted from 1.
@@ -24,23 +25,24 @@ package struct HistoryFile {
     }
 
     private struct Call {
-        let key: String
+        let key: [UInt8]
         let function: String
         let action: ObjectOperation.Action
         let line: Int
     }
 
     private static let null: UInt64 = 0
+    private static let whitespace = Array(" \t\r".utf8)
 
     /// Operations by key. Their times are line numbers.
-    private var operations: [String: [ObjectOperation]] = [:]
+    private var operations: [[UInt8]: [ObjectOperation]] = [:]
     /// A number for each distinct value.
-    private var values = ["null": HistoryFile.null]
+    private var values = [JSONValue.null.bytes: HistoryFile.null]
     /// The open call of each process.
-    private var calls: [String: Call] = [:]
+    private var calls: [[UInt8]: Call] = [:]
 
     package init(_ lines: [ArraySlice<UInt8>]) throws(ParseError) {
-        for (index, line) in lines.enumerated() where line.contains(where: { $0 > 0x20 }) {
+        for (index, line) in lines.enumerated() where !line.allSatisfy(Self.whitespace.contains) {
             try self.add(JSONValue(Array(line)), line: index + 1)
         }
         for call in self.calls.values { self.end(call, .unknown, line: .max) }
@@ -50,10 +52,11 @@ package struct HistoryFile {
     package func check() -> Verdict {
         var verdict = Verdict.linearizable
         var parts: [[Int]] = []
-        for (key, operations) in self.operations.sorted(by: { $0.key < $1.key }) {
+        let registers = self.operations.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        for (key, operations) in registers {
             switch LinearizabilityChecker.check(operations, initial: Self.null) {
             case .linearizable: continue
-            case .undecided: verdict = .undecided(key: key)
+            case .undecided: verdict = .undecided(key: Self.text(key))
             case .notLinearizable:
                 let part = LinearizabilityChecker.offendingPart(of: operations, initial: Self.null)
                 parts.append(part.flatMap { [$0.call, $0.end] }.filter { $0 != .max }.sorted())
@@ -64,29 +67,39 @@ package struct HistoryFile {
 
     private mutating func add(_ event: JSONValue?, line: Int) throws(ParseError) {
         func invalid(_ reason: String) -> ParseError { ParseError(line: line, reason: reason) }
-        guard let event, let process = event["process"].map(Self.text),
+        guard let event, let process = event["process"],
             let type = event["type"]?.text, let function = event["f"]?.text
         else { throw invalid("expected a JSON object with process, type, f, key and value") }
-        let (key, value) = (Self.text(event["key"] ?? .null), event["value"] ?? .null)
+        guard process != .text("nemesis") else { return }
+        guard ["invoke", "ok", "fail", "info"].contains(type) else {
+            throw invalid("type must be invoke, ok, fail or info")
+        }
+        // With a default, a history whose values have another name would always pass.
+        if event["value"] == nil, type == (function == "read" ? "ok" : "invoke") {
+            throw invalid("the value is missing")
+        }
+        let (caller, key) = (process.bytes, Self.normalized(event["key"] ?? .null).bytes)
+        let value = event["value"] ?? .null
         guard type != "invoke" else {
-            guard self.calls[process] == nil else {
-                throw invalid("process \(process) has not finished its previous operation")
+            guard self.calls[caller] == nil else {
+                throw invalid("process \(Self.text(caller)) has not finished its last operation")
             }
             guard let action = self.action(function, value) else {
                 throw invalid("f must be read, write, or cas with a value [from, to]")
             }
-            self.calls[process] = Call(key: key, function: function, action: action, line: line)
+            self.calls[caller] = Call(key: key, function: function, action: action, line: line)
             return
         }
-        guard let call = self.calls.removeValue(forKey: process), call.function == function,
+        guard let call = self.calls.removeValue(forKey: caller), call.function == function,
             call.key == key
-        else { throw invalid("process \(process) has not invoked \(function) on key \(key)") }
-        switch type {
-        case "ok":
+        else {
+            throw invalid(
+                "process \(Self.text(caller)) has not invoked \(function) on key \(Self.text(key))")
+        }
+        if type == "ok" {
             self.end(call, call.action == .get ? .read(self.number(of: value)) : .done, line: line)
-        case "info": self.end(call, .unknown, line: line)
-        case "fail": break
-        default: throw invalid("type must be invoke, ok, fail or info")
+        } else if type == "info" {
+            self.end(call, .unknown, line: line)
         }
     }
 
@@ -107,12 +120,23 @@ package struct HistoryFile {
     }
 
     private mutating func number(of value: JSONValue) -> UInt64 {
-        let text = Self.text(value)
-        if self.values[text] == nil { self.values[text] = UInt64(self.values.count) }
-        return self.values[text] ?? Self.null
+        let bytes = Self.normalized(value).bytes
+        if self.values[bytes] == nil { self.values[bytes] = UInt64(self.values.count) }
+        return self.values[bytes] ?? Self.null
     }
 
-    private static func text(_ value: JSONValue) -> String {
-        String(decoding: value.bytes, as: UTF8.self)
+    /// Sorts the members of objects, whose order means nothing. The parser limits the depth.
+    private static func normalized(_ value: JSONValue) -> JSONValue {
+        switch value {
+        case .null, .bool, .number, .text: value
+        case .array(let elements): .array(elements.map(Self.normalized))
+        case .object(let members):
+            .object(
+                members.sorted { $0.name < $1.name }.map {
+                    JSONValue.Member($0.name, Self.normalized($0.value))
+                })
+        }
     }
+
+    private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 }

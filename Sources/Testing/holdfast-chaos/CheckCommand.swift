@@ -34,7 +34,8 @@ enum CheckCommand {
                     .split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
                 return Self.report(try HistoryFile(lines).check(), lines)
             } catch {
-                Terminal.write("error: \(words[0]): \(error)\n", to: .errors)
+                let place = error is FileError ? "" : "\(words[0]): "
+                Terminal.write("error: \(place)\(error)\n", to: .errors)
                 return 2
             }
         }

@@ -21,6 +21,8 @@ struct HistoryFileTests {
         write + "2 invoke write 2;2 info write 2;1 invoke read null;1 ok read 1;"
             + "1 invoke read null;1 ok read 2",
         "2 invoke write \"a\";1 invoke read null;1 ok read \"a\"",
+        #"1 invoke write [{"a":1,"b":2}];2 invoke read null;2 ok read [{"b":2,"a":1}]"#,
+        write + #""nemesis" info start null;1 invoke read null;1 ok read 1"#,
     ])
     func `a history that some order explains is linearizable`(events: String) throws {
         #expect(try Self.file(events).check() == .linearizable)
@@ -35,6 +37,7 @@ struct HistoryFileTests {
             [7, 8, 9, 10, 11, 12]
         ),
         (write + "1 invoke read null;1 ok read null", [1, 2, 3, 4]),
+        (#"1 invoke write "\u00e9";2 invoke read null;2 ok read "e\u0301""#, [2, 3]),
     ])
     func `a violation is reduced to the lines that prove it`(events: String, lines: [Int]) throws {
         #expect(try Self.file(events).check() == .notLinearizable(lines: lines))
@@ -47,5 +50,17 @@ struct HistoryFileTests {
     func `an invalid line is an error`(events: String) {
         let error = #expect(throws: HistoryFile.ParseError.self) { try Self.file(events) }
         #expect(error?.line == events.split(separator: ";").count)
+    }
+
+    @Test(arguments: [
+        [#"{"process":1,"type":"invoke","f":"write","val":1}"#],
+        [#"{"process":1,"type":"invoke","f":"read"}"#, #"{"process":1,"type":"ok","f":"read"}"#],
+        ["", " \r", "\0\0"],
+    ])
+    func `a missing value or a line of zeros is an error`(lines: [String]) {
+        let error = #expect(throws: HistoryFile.ParseError.self) {
+            try HistoryFile(lines.map { ArraySlice($0.utf8) })
+        }
+        #expect(error?.line == lines.count)
     }
 }
