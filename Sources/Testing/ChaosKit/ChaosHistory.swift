@@ -47,7 +47,8 @@ package actor ChaosHistory {
     /// Whether the workload should stop.
     package private(set) var isEnding = false
     package private(set) var longestWriteGap: Duration = .zero
-    private var lastAcknowledgement: Instant
+    /// The time of the last acknowledgement, or else of the first write's start.
+    private var writeGapStart: Instant?
     /// The buckets that have acknowledged a write since the last kill.
     private var recoveredBuckets: Set<Int> = []
     /// The start of each bucket's latest acknowledged write.
@@ -56,7 +57,6 @@ package actor ChaosHistory {
     package init(bucketCount: Int, on loop: any EventLoop) {
         self.bucketCount = bucketCount
         self.loop = loop
-        self.lastAcknowledgement = loop.now
     }
 
     package func end() { self.isEnding = true }
@@ -65,14 +65,15 @@ package actor ChaosHistory {
 
     package func began(_ object: RemotePath, _ content: SeededContent?) -> Instant {
         self.ledger.began(object, content)
+        self.writeGapStart = self.writeGapStart ?? self.loop.now
         return self.loop.now
     }
 
     package func acknowledged(_ object: RemotePath, bucket: Int, began: Instant) {
         let now = self.loop.now
         self.ledger.acknowledged(object)
-        self.longestWriteGap = max(self.longestWriteGap, now - self.lastAcknowledgement)
-        self.lastAcknowledgement = now
+        self.longestWriteGap = max(self.longestWriteGap, now - (self.writeGapStart ?? began))
+        self.writeGapStart = now
         self.latestWrites[bucket] = max(began, self.latestWrites[bucket] ?? began)
         guard var kill = self.kills.last, began >= kill.time else { return }
         kill.firstWrite = kill.firstWrite ?? (now - kill.time)

@@ -1,6 +1,7 @@
 import ChaosKit
 import FileClient
 import IORuntime
+import Primitives
 import Testing
 
 /// Tests of the checker for real clusters: it must report every violation, and nothing else.
@@ -121,5 +122,18 @@ import Testing
             ])
         #expect(variables.adminAddresses.map(\.port) == [9101, 9102])
         #expect(variables.secret == "s=e\"c'ret")
+    }
+
+    @Test func `the cluster's startup doesn't count as time without a write`() async throws {
+        let environment = RealEnvironment(loopCount: 1)
+        defer { environment.stop() }
+        let loop = environment.loops[0]
+        let history = ChaosHistory(bucketCount: 1, on: loop)
+        try await loop.sleep(for: .milliseconds(50))
+        let loadStart = loop.now
+        let began = await history.began(Self.object, Self.first)
+        await history.acknowledged(Self.object, bucket: 0, began: began)
+        let gap = await history.longestWriteGap
+        #expect(gap <= loop.now - loadStart)
     }
 }

@@ -71,7 +71,11 @@ package struct MachineRun: Sendable {
         let names = nodes.map(\.description).joined(separator: ", ")
         let summary = "node\(nodes.count > 1 ? "s" : "") \(names): \(fault.summary)"
         self.report(summary)
-        let proof = try await fault.inject(self, nodes)
+        let proof: String
+        do throws(ProcessClusterError) { proof = try await fault.inject(self, nodes) } catch {
+            self.cluster.timeline.fault("\(summary) (failed)", since: began)
+            throw error
+        }
         self.cluster.timeline.fault(summary, since: began)
         self.report("  \(proof)")
         try await self.awaitHealth()
