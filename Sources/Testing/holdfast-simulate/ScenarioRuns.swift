@@ -23,8 +23,10 @@ struct ScenarioRuns {
     private let workers: WorkerProcesses
 
     init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
-        for name in ["nodes", "minutes", "seconds", "sync", "workload"] where options.isGiven(name)
-        {
+        let forSeeds = [
+            "nodes", "minutes", "seconds", "sync", "workload", "bug", "raft", "no-rare-paths",
+        ]
+        for name in forSeeds where options.isGiven(name) {
             throw UsageError(reason: "option '--\(name)' cannot be used with --scenario")
         }
         let name = options.value("scenario") ?? "all"
