@@ -7,6 +7,8 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+extern char *program_invocation_name;
+
 static char target_name[256];
 static unsigned char input_bytes[1 << 16];
 static size_t input_count;
@@ -14,11 +16,11 @@ static volatile unsigned long begun, begun_at_last_tick;
 static _Thread_local size_t allowance = SIZE_MAX;
 
 void holdfast_fuzz_fail(const char *reason) {
-    static char text[2 * sizeof input_bytes + 1024];
+    static char text[2 * sizeof input_bytes + 2048];
     allowance = SIZE_MAX;
     char *end = text + sprintf(
-        text, "%s: %.200s\n  repeat: holdfast-fuzz --target '%s' --input '", target_name, reason,
-        target_name);
+        text, "%s: %.200s\n  repeat: %.1000s --target '%s' --input '", target_name, reason,
+        program_invocation_name, target_name);
     for (size_t i = 0; i < input_count; i++) end += sprintf(end, "%02x", input_bytes[i]);
     end += sprintf(end, "'\nfuzz: FAILED inputs=%lu\n", begun);
     (void)!write(STDOUT_FILENO, text, (size_t)(end - text));
