@@ -72,9 +72,9 @@ extension ObjectClient {
         var request = EdgeRequest(.post, path, query: [("delete", "")])
         request.headers = [("content-md5", Base64.encode(MD5.hash(body)))]
         let response = try await self.edges.fetch(request, body: body)
-        guard let document = response.document, document.name == "DeleteResult" else {
-            throw .malformedResponse(subject: bucket)
-        }
+        guard let document = response.document, document.name == "DeleteResult",
+            document.all("Error").count <= objects.count
+        else { throw .malformedResponse(subject: bucket) }
         return document.all("Error").map { error in
             .refused(
                 EdgeRefusal(
