@@ -60,8 +60,7 @@ package struct DiskFailureRecord: Equatable, Sendable {
     /// Whether a start at `now` may recover automatically. It may not if the clock went backwards.
     package func mayRecover(at now: Timestamp) -> Bool {
         guard let last = self.lastRecovery else { return true }
-        return now.milliseconds - last.milliseconds
-            >= Self.minFailureInterval.components.seconds * 1000
+        return now - last >= Self.minFailureInterval
     }
 }
 
