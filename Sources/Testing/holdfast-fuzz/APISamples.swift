@@ -34,9 +34,11 @@ enum APISamples {
         |x-amz-copy-source-if-unmodified-since: Sun, 06 Nov 2094 08:49:37 GMT
         parts=UploadId POST /box/m?uploads
         PUT /box/m?uploadId=$parts&partNumber=1||a
+        delta=id POST /v1/uploads||{"path":"/ada/r","size":10,\#
+        "base":{"file_id":"$file","version_id":"$new"}}
         """#)
 
-    static let others = [Self.files, Self.webDAV, Self.s3].flatMap(Self.lines)
+    static let others = [Self.files, Self.webDAV, Self.s3, Self.textbook].flatMap(Self.lines)
 
     private static let files = #"""
         PATCH /v1/me||{"display_name":"A","email":"a@b.cd"}
@@ -75,12 +77,16 @@ enum APISamples {
         "if_at":{"parent_id":"$dir","name":"a"}},\#
         {"action":"put","parent_id":"$dir","name":"g","size":0,\#
         "modified_at":"2026-01-01T00:00:00Z"}]}
+        POST /v1/batch|Content-Type: application/octet-stream\#
+        ||{"changes":[{"action":"put","parent_id":"$dir","name":"j","size":1}]}\#r\#nj
         POST /v1/files/$dir/grants||{"username":"ben","role":"viewer",\#
         "expires_at":"2030-01-01T00:00:00Z"}
         GET $page/a|Range: bytes=0-1
         PATCH /v1/files/$dir/links/$link||{"label":"l","lifetime_seconds":800,"max_downloads":900}
         POST /v1/me/notifications/read||{"ids":[]}
         PUT /v1/uploads/$patch/chunks/1||0123456789
+        PUT /v1/uploads/$delta/chunks/1|Content-Type: application/x-rdiff-delta\#
+        ||rs\#u{2}6\#u{2}abE\#u{1}\#u{8}\#0
         POST /v1/uploads/$patch/complete||{"path":"/ada/q"}
         POST /v1/trash/restore||{"drive":"ada","since":"2026-01-01T00:00:00Z",\#
         "until":"2026-01-01T01:00:00Z"}
@@ -109,6 +115,10 @@ enum APISamples {
         X-File-Path: /i\#r\#nX-File-Mtime: 9\#r\#n\#r\#ni\#r\#n--b--
         POST /ocs/v2.php/apps/files_sharing/api/v1/shares?format=json|OCS-APIRequest: true\#
         ||{"path":"/d/b","shareType":3,"permissions":1,"expireDate":"2026-02-01"}
+        GET /ocs/v2.php/apps/files_sharing/api/v1/shares?path=%2Fd%2Fb|OCS-APIRequest: true
+        PROPFIND /remote.php/dav/trashbin/ada/trash|Depth: 1
+        POST /index.php/login/v2|User-Agent: mirall/3.1 (Linux)
+        GET /index.php/login/v2/flow/0-0.1767225600.a.b
         """#
 
     private static let s3 = #"""
@@ -128,8 +138,20 @@ enum APISamples {
         PUT /box?tagging||<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet>\#
         </Tagging>
         PUT /box?acl|x-amz-acl: private
+        PUT /box?publicAccessBlock||<PublicAccessBlockConfiguration><BlockPublicAcls>true\#
+        </BlockPublicAcls></PublicAccessBlockConfiguration>
         POST /f/box/a?expires-in=60&starts-in=1&methods=PUT&network=10.0.0.0/8&body-limit=9
         POST /f/box/?revoke=all
+        """#
+
+    private static let textbook = #"""
+        POST /files|Content-Type: multipart/form-data; boundary=b||--b\#r\#nContent-Disposition: \#
+        form-data; name="file"; filename="t"\#r\#n\#r\#nt\#r\#n--b--
+        POST /files/upload||{"metadata":{"name":"v","size":5,"type":"a/b"}}
+        POST /files/presigned-url||{"name":"w","size":1,"chunks":[{"size":1,\#
+        "id":"ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb"}]}
+        POST /files/share||{"file_id":"$file","users":["ben"],"permissions":"write"}
+        POST /api/get-presigned-url||{"fileName":"x","uploadId":"1","partNumber":1}
         """#
 
     private static func lines(_ text: String) -> [String] {

@@ -22,7 +22,9 @@ final class APISession: @unchecked Sendable {
     /// Requests delete what the samples refer to, so the node is replaced after this many. The new
     /// one has the same IDs, because the simulation is deterministic.
     private static let requestsPerNode = 250
-    private static let sessionPaths = ["/v1", "/dav", "/remote", "/ocs", "/index", "/s/", "/ui"]
+    private static let sessionPaths = [
+        "/v1", "/dav", "/remote", "/ocs", "/index", "/s/", "/ui", "/files", "/api/",
+    ]
 
     private var user = APISession.start()
     private var requestCount = 0

@@ -59,9 +59,14 @@ extension FuzzTarget {
             }
             return try builder.head(hasBody: $0.count % 2 == 0).get()
         },
-        Self(
-            "http.websocket", bytes: [WebSocketFrame(.text, [97]).bytes(maskedWith: [1, 2, 3, 4])]
-        ) { $0.withUnsafeBytes { WebSocketFrame.parse($0) } == .refused ? nil : true },
+        Self("http.websocket", bytes: [[0x81, 1, 97], [0x81, 0x81, 1, 2, 3, 4, 96]]) { bytes in
+            [true, false].first { isFromClient in
+                let parsed = bytes.withUnsafeBytes {
+                    WebSocketFrame.parse($0, isFromClient: isFromClient)
+                }
+                return parsed != .refused && parsed != .needMore
+            }
+        },
         Self(
             "http.form",
             "--b\r\nContent-Disposition: form-data; name=\"k\"\r\n\r\nv\r\n--b\r\nContent-"

@@ -122,6 +122,13 @@ extension FuzzTarget {
         ScriptedEdge.target("poll", Self.feed) {
             await RemoteWatcher($0.folder).wait(after: 2, isActive: false)
         },
+        ScriptedEdge.target("notification", #"{"id":"d:2"}"#) {
+            let watcher = RemoteWatcher($0.folder)
+            defer { watcher.close() }
+            // The first wait ends as soon as the WebSocket is open.
+            for _ in 0..<2 { await watcher.wait(after: 2, isActive: true) }
+            return nil
+        },
         ScriptedEdge.target("tree", Self.feed, Self.page) {
             try await $0.folder.items(below: 1) { _ in }
         },

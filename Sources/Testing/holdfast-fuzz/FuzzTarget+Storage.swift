@@ -6,6 +6,7 @@ import Cryptography
 import FileClient
 import Formats
 import IORuntime
+import MetaNode
 import Node
 import ObjectAccess
 import Primitives
@@ -57,6 +58,15 @@ extension FuzzTarget {
         ) { try Self.ring.unwrap($0, context: "") },
         .text("disk.node-configuration", Self.configurationSample) { text in
             try Self.roundTrip(NodeConfiguration(text: text)) { try .init(text: $0.text) }
+        },
+        .text("disk.failure-record", "taken\n1\nwhy", "open\n-9223372036854775808\n") {
+            DiskFailureRecord(text: $0).mayRecover(at: Timestamp(milliseconds: 1))
+        },
+        .text("disk.state-name", "1-2") { GroupState.parse(name: $0) },
+        // The limit includes OpenSSL's initialization.
+        Self("disk.certificate", bytes: [Self.certificateSample], fixedBytes: 64 << 20) {
+            let chain = try CertificateChain(pem: String(decoding: $0, as: UTF8.self))
+            return (chain.validity, try? SignerPublicKey(bytes: chain.publicKey))
         },
         Self("disk.known-nodes", "6 10.0.0.6:9206 meta,edge\n5 removed\n") { bytes in
             try Self.withDisk { files in
@@ -123,6 +133,11 @@ extension FuzzTarget {
             try Self.create(blocks.path(of: entry), bytes, files)
             return try blocks.read(request, from: entry)
         }
+    }
+
+    private static var certificateSample: [UInt8] {
+        let pair = sample(try? CertifiedKey.selfSigned(now: Timestamp(milliseconds: 0)))
+        return Array(pair.certificatePEM.utf8)
     }
 
     private static var blockSample: [UInt8] {

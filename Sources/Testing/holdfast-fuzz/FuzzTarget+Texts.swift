@@ -64,6 +64,17 @@ extension FuzzTarget {
             #"{"expiration":"2026-01-01T00:00:00Z","conditions":[{"bucket":"b"},"#
                 + #"["starts-with","$key","a"],["content-length-range",1,10]]}"#
         ) { try PostPolicy(Base64.encode($0)) },
+        Self("document.post-form", "key a/${filename}\nacl private\nredirect https://h/") {
+            let fields = $0.split(separator: 10).map { line in
+                let name = line.prefix { $0 != 32 }
+                return (
+                    String(decoding: name, as: UTF8.self), Array(line.dropFirst(name.count + 1))
+                )
+            }
+            let form = try PostForm(fields, fileName: "b")
+            _ = try form.putHead()
+            return form.success(try form.key(), in: sample(BucketName("box")), etag: "e")
+        },
         Self(
             "document.cloudfront-policy",
             #"{"Statement":[{"Resource":"https://h/a*","Condition":{"DateLessThan":"#

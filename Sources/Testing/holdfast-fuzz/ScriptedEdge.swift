@@ -12,7 +12,9 @@ import Telemetry
 /// `FileClient`.
 ///
 /// An input is written `BODY|BODY`, with one body per request. The status is 200 unless a body
-/// begins with `202 ` or `404 `. Further requests get 404, which the client doesn't retry.
+/// begins with one of `statuses`. Header lines may come next, followed by an empty line. A body for
+/// HEAD is the content's length, and one for a WebSocket is a message. Further requests get 404,
+/// which the client doesn't retry.
 ///
 /// `@unchecked Sendable`: the fuzzer runs one input at a time, and the simulation runs on its
 /// thread.
@@ -53,7 +55,7 @@ final class ScriptedEdge: HTTPResponder, @unchecked Sendable {
     private static let shared = ScriptedEdge()
     private static let maxResponseCount = 8
     private static let statuses: [(prefix: String, status: Status)] = [
-        ("202 ", .accepted), ("404 ", .notFound),
+        ("202 ", .accepted), ("206 ", .partialContent), ("404 ", .notFound), ("503 ", .unavailable),
     ]
     /// A simulation remembers its tasks, so it is replaced after this many inputs.
     private static let inputsPerSimulation = 250
@@ -119,17 +121,42 @@ final class ScriptedEdge: HTTPResponder, @unchecked Sendable {
     }
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
-        let body = self.bodies.popFirst() ?? Array("404 ".utf8)[...]
-        let known = Self.statuses.first { body.starts(with: $0.prefix.utf8) }
+        let (head, body) = Self.response(self.bodies.popFirst() ?? Array("404 ".utf8)[...])
+        var response = head
+        let text = String(decoding: body, as: UTF8.self)
         do {
-            _ = try await exchange.collectBody(limit: 1 << 20)
-            var response = OutgoingResponse(known?.status ?? .ok)
             // Only a client that knows a cache node asks for download URLs.
             try response.headers.add("holdfast-cache-node", Self.address.description)
-            try await exchange.respond(
-                response, body: Array(body.dropFirst(known?.prefix.utf8.count ?? 0)))
+            if let key = request.head.headers.text("sec-websocket-key") {
+                try response.headers.add("upgrade", "websocket")
+                try response.headers.add(
+                    "sec-websocket-accept", WebSocketConnection.accept(of: key))
+                let socket = try await exchange.switchToWebSocket(response.headers)
+                defer { socket.close() }
+                return try await socket.send(text)
+            }
+            _ = try await exchange.collectBody(limit: 1 << 20)
+            guard request.head.method == .head else {
+                return try await exchange.respond(response, body: body)
+            }
+            try exchange.start(response, length: UInt64(text) ?? 0)
+            try exchange.finish()
         } catch {
             // The client has disconnected.
         }
+    }
+
+    /// Parses one part of an input. Invalid headers are left out.
+    private static func response(_ part: ArraySlice<UInt8>) -> (OutgoingResponse, body: [UInt8]) {
+        let known = Self.statuses.first { part.starts(with: $0.prefix.utf8) }
+        var response = OutgoingResponse(known?.status ?? .ok)
+        let rest = part.dropFirst(known?.prefix.utf8.count ?? 0)
+        guard let gap = rest.firstRange(of: "\n\n".utf8) else { return (response, Array(rest)) }
+        for line in rest[..<gap.lowerBound].split(separator: UInt8(ascii: "\n")) {
+            let name = line.prefix { $0 != UInt8(ascii: ":") }
+            try? response.headers.add(
+                String(decoding: name, as: UTF8.self), bytes: line.dropFirst(name.count + 2))
+        }
+        return (response, Array(rest[gap.upperBound...]))
     }
 }

@@ -1,5 +1,4 @@
 import Formats
-import Primitives
 import Testing
 
 @Suite struct JSONTests {
@@ -84,22 +83,5 @@ import Testing
     ])
     func `decoding fails if a member is missing or has the wrong type`(text: String) throws {
         #expect(try #require(Self.read(text)).decode(as: Sample.Inner.self) == nil)
-    }
-
-    @Test func `a mutated document is either rejected or round-trips`() {
-        var random = SeededGenerator(seed: 5)
-        let whole = Array(#"{"a":[1,-2.5e3,"x\n\u00e9"],"b":{"c":null,"d":true}}"#.utf8)
-        var taken = 0
-        for _ in 0..<2_000 {
-            var bytes = whole
-            for _ in 0..<Int.random(in: 0...2, using: &random) {
-                bytes[Int.random(in: 0..<bytes.count, using: &random)] =
-                    whole[Int.random(in: 0..<whole.count, using: &random)]
-            }
-            guard let value = JSONValue(bytes) else { continue }
-            taken += 1
-            #expect(JSONValue(value.bytes) == value)
-        }
-        #expect(taken > 500)
     }
 }

@@ -95,20 +95,4 @@ import Testing
             try NodeConfiguration(text: self.text(name, value))
         }
     }
-
-    @Test func `randomly mutated text never crashes the parser`() {
-        var generator = SeededGenerator(seed: 4)
-        let alphabet = Array("=#,@:[]. 019azmetsorclu\n\r\u{301}")
-        for _ in 0..<2_000 {
-            var text = Array(Self.text)
-            for _ in 0..<Int.random(in: 1...4, using: &generator) {
-                let place = Int.random(in: 0..<text.count, using: &generator)
-                text[place] = alphabet[Int.random(in: 0..<alphabet.count, using: &generator)]
-            }
-            do throws(NodeConfiguration.Failure) {
-                let read = try NodeConfiguration(text: String(text))
-                #expect(try NodeConfiguration(text: read.text) == read)
-            } catch {}
-        }
-    }
 }
