@@ -70,6 +70,21 @@ def test_a_recipient_sees_renames_and_role_changes_without_reloading(ada, user, 
 
 
 @pytest.mark.long
+def test_a_role_that_changes_while_the_folder_opens_is_shown(user, trip, friend, sign_in):
+    def promote(route):
+        user.send("POST", f"{trip}/grants", {"username": friend.name, "role": "editor"}, status=None)
+        route.continue_()
+
+    user.send("POST", f"{trip}/grants", {"username": friend.name, "role": "viewer"}, status=None)
+    bob = sign_in(friend)
+    # The feed starts after the listing.
+    bob.page.route(re.compile(r"/v1/changes\?folder="), promote, times=1)
+    bob.open("Shared with me", "trip")
+    bob.select("plan.txt")
+    expect(bob.button("Delete")).to_be_visible()
+
+
+@pytest.mark.long
 def test_an_open_folder_disappears_when_it_is_unshared(ada, user, trip, friend, sign_in):
     user.send("POST", f"{trip}/grants", {"username": friend.name, "role": "editor"}, status=None)
     bob = sign_in(friend, allow=["status of 404"])

@@ -14,8 +14,8 @@ const responseTimeoutMilliseconds = {min: 4_000, max: 30_000};
 const retryDelayMilliseconds = 3_000;
 
 /**
- * Dispatches `changes` with the API's `{reset, changes}`, `role` when the user's role changes, and `connection` with
- * whether the server is reachable.
+ * Dispatches `changes` with the API's `{reset, changes}`, `role` when the user's role may have changed, and
+ * `connection` with whether the server is reachable.
  */
 export class ChangeFeed extends EventTarget {
     isConnected = true;
@@ -94,7 +94,8 @@ export class ChangeFeed extends EventTarget {
             const count = this.#notifications.countFor(this.#id);
             const mustPoll = this.#notifications.state === "closed";
             try {
-                await this.#next(signal, mustPoll && mayWait ? longPollSeconds : 0, failures);
+                if (mustPoll && mayWait) await this.#longPoll(signal);
+                else await this.#next(signal, 0, failures);
                 failures = 0;
                 isGone = false;
                 mayWait = mustPoll;
@@ -123,6 +124,24 @@ export class ChangeFeed extends EventTarget {
             onReady();
         }
         onReady();
+    }
+
+    /**
+     * Waits for changes, but only until the WebSocket is open again. A new role doesn't end a long poll, so its
+     * notification would go unread until the poll timed out.
+     */
+    async #longPoll(signal) {
+        const poll = new AbortController();
+        this.#notifications.addEventListener("change", () => {
+            if (this.#notifications.state !== "closed") poll.abort();
+        }, {signal: poll.signal});
+        try {
+            await this.#next(AbortSignal.any([signal, poll.signal]), longPollSeconds, 0);
+        } catch (error) {
+            if (!poll.signal.aborted) throw error;
+        } finally {
+            poll.abort();
+        }
     }
 
     async #next(signal, waitSeconds, failures) {
@@ -155,7 +174,9 @@ export class ChangeFeed extends EventTarget {
 
     #receive({reset, changes, cursor, role, isConnected}) {
         if (cursor) this.#cursor = cursor;
-        const hasRoleChanged = role && this.#role !== null && role !== this.#role;
+        // A tab that didn't start the feed may hear of the role for the first time because it has changed.
+        const isBaseline = this.#role === null && !(this.#folder && this.#mayHaveMissed);
+        const hasRoleChanged = role && role !== this.#role && !isBaseline;
         this.#role = role ?? this.#role;
         if (hasRoleChanged) this.dispatchEvent(new Event("role"));
         if (isConnected !== undefined) {

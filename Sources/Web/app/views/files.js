@@ -129,7 +129,8 @@ export class FilesView {
         if (!isFolder) this.#view(file);
         if (!isPrefetched && !isID) return;
         await this.#context.feed.ready;
-        if ((await drive.get(file.id)).change !== file.change) this.#scheduleReload();
+        const latest = await drive.get(file.id);
+        if (latest.change !== file.change || latest.role !== file.role) this.#scheduleReload();
     }
 
     async #openByID(id, signal) {
