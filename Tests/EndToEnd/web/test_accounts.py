@@ -177,6 +177,11 @@ def test_an_outage_shows_in_the_cluster_view_the_banner_the_log_and_the_metrics(
     log = own_cluster.directory / "node-1" / "log"
     wait_for("the log has the error", lambda: re.search("level=error .*check=no_quorum", log.read_text()))
 
+    # An edge learns which origins to trust from the quorum. Until then its 503 has no CORS headers, which the page
+    # treats like a refused connection, but Chromium logs as a CORS error. So these stay unreachable until ready.
+    for node in 3, 4, 5:
+        admin.page.route(f"{own_cluster.url(node - 1)}/**", lambda route: route.abort("connectionrefused"))
     own_cluster.start(3, 4, 5)
+    admin.page.unroute_all(behavior="wait")
     expect(admin.text("Healthy", exact=True)).to_have_count(5, timeout=20_000)
     wait_for("the log has the recovery", lambda: re.search('recovered" check=no_quorum', log.read_text()))
