@@ -394,6 +394,7 @@ package actor MetaNode {
                 "leader": change.leader.map { "\($0)" } ?? "none",
             ])
         if change.leader != nil { driver.membership.leaderlessSince = nil }
+        driver.membership.leadingSince = change.role == .leader ? self.environment.now : nil
         driver.syncNotes = change.role == .leader ? SyncNoteTable(term: change.term) : nil
         guard change.role == .leader else { return }
         self.counters.electionsWon.add()

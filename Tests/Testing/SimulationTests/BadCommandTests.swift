@@ -33,7 +33,7 @@ struct BadCommandTests {
         return #expect(throws: AccessError.self) { try reply.get() }
     }
 
-    @Test(arguments: CommandBug.allCases.filter { $0 != .crash })
+    @Test(arguments: CommandBug.allCases.filter { $0 != .crash && $0 != .dutyCrash })
     func `a bad command gets an error, writes nothing and stops no node`(bug: CommandBug) throws {
         try Self.run(with: bug) { testbed in
             let error = try await Self.failedCopy(testbed, through: testbed[0])
@@ -54,6 +54,27 @@ struct BadCommandTests {
             try await testbed.wait("all nodes join") { $0.cluster.running.count == 5 }
             try await testbed.expect([try key("source"): bytes(200)])
             #expect(testbed.cluster.machines.flatMap(\.terminations).count == 2)
+        }
+    }
+
+    @Test func `a duty's command that crashed two leaders waits for them to restart`() throws {
+        let hooks = SimulatedHooks(seed: 1, bug: nil)
+        hooks.commandBug = .dutyCrash
+        let testbed = try Testbed.withShortGracePeriods(seed: 7)
+        testbed.simulator.allowsTermination = true
+        hooks.whileInstalled {
+            testbed.run { testbed in
+                let name = try key("swept")
+                try await testbed.retry { await $0.put(name, bytes(600_000), through: testbed[0]) }
+                try await testbed.retry { await $0.delete(name, through: testbed[0]) }
+                try await testbed.wait("two leaders crash") {
+                    $0.cluster.machines.flatMap(\.terminations).count >= 2
+                }
+                try await testbed.simulator.loop.sleep(for: .seconds(20))
+                #expect(testbed.cluster.machines.flatMap(\.terminations).count == 2)
+                let survivor = try #require(testbed.cluster.running.first)
+                try await testbed.retry { await $0.put(name, bytes(100), through: survivor) }
+            }
         }
     }
 }

@@ -128,9 +128,10 @@ struct LeaderContext: Sendable {
         try await self.environment.blocking(.metadata, throwing: work)
     }
 
-    /// Proposes commands in one entry and returns their results, or `nil` if they were refused or
-    /// their outcome is unknown.
+    /// Proposes commands in one entry and returns their results, or `nil` if they were postponed or
+    /// refused, or their outcome is unknown.
     func propose(_ commands: [AnyCommand]) async -> [CommandResult]? {
+        guard await !self.meta.mustPostponeOwnCommands(in: self.group) else { return nil }
         let request = ProposeRequest(
             group: self.group, commands: commands.map { CatalogCommand(operation: $0).encoded })
         guard case .applied(_, let results) = await self.meta.propose(request),

@@ -214,6 +214,8 @@ struct MembershipWatch {
     var isLeaving = false
     /// Since when the preferred leader has been ready to take over from this node.
     var preferredLeaderFitSince: Instant?
+    /// When this node was elected, or `nil` unless it leads.
+    var leadingSince: Instant?
 }
 
 /// The result of applying consecutive entries in the blocking pool.

@@ -144,10 +144,12 @@ extension MetaNode {
         }
     }
 
-    /// Proposes one command. Returns `nil` if it was refused or its outcome is unknown.
+    /// Proposes one of the leader's own commands. Returns `nil` if it was postponed or refused, or
+    /// its outcome is unknown.
     nonisolated func decide<C: Command>(
         _ command: C, in group: GroupID
     ) async -> C.Outcome? {
+        guard await !self.mustPostponeOwnCommands(in: group) else { return nil }
         let request = ProposeRequest(group: group, commands: [CatalogCommand(command).encoded])
         return await self.propose(request)?.outcome(of: C.self)
     }

@@ -41,6 +41,22 @@ extension MetaNode {
         self.step(group, .candidacy(candidacy))
     }
 
+    /// How long a new leader waits for crashed voters to restart before it issues commands.
+    private static let restartTimeout = Duration.seconds(30)
+
+    /// Returns whether a new leader must postpone its own commands, because two voters have been
+    /// silent since its election. Every leader derives the same commands from the rows, so one of
+    /// them may have crashed those two, and would now stop a majority.
+    func mustPostponeOwnCommands(in group: GroupID) -> Bool {
+        guard let driver = self.groups[group], let since = driver.membership.leadingSince,
+            self.environment.now - since < Self.restartTimeout
+        else { return false }
+        let silentCount = driver.replica.members.voters.count {
+            $0 != self.node && !self.activity.hasAcknowledged($0, since: since)
+        }
+        return silentCount >= 2 && driver.replica.members.voters.count > 3
+    }
+
     // MARK: Leadership transfers
 
     /// Hands over every leadership that another voter can take, and declines new ones. Returns when

@@ -153,6 +153,9 @@ package final class OpenEntry {
         self.begin(command)
         let result = try command.result(in: self)
         if command is CopyObject { try self.runPlantedBug() }
+        if CommandBug.dutyCrash.isPlanted, command is AuthoriseDeletions {
+            throw .misuse("a planted bug crashes the leader")
+        }
         guard self.meter.remainingRows >= 0 else { throw .aborted }
         self.begin(nil)
         try self.finishTrees(unless: command)
@@ -161,7 +164,7 @@ package final class OpenEntry {
 
     private func runPlantedBug() throws(StoreError) {
         switch CommandBug.allCases.first(where: \.isPlanted) {
-        case nil: break
+        case nil, .dutyCrash: break
         case .crash: throw .misuse("a planted bug crashes the leader")
         case .endlessLoop: while true { try self.meter.countRow() }
         case .invalidRow: self.put(CatalogFamilies.rows, CatalogKeys.repairLedger, [])
