@@ -135,6 +135,28 @@ import Wire
         #expect(world.cluster.attempts(self.isCreate).count == 2)
     }
 
+    /// Node 1 is lost, and node 2 then forwards to it, or to node 3.
+    @Test(arguments: [NodeID(1), NodeID(3)])
+    func `a loss that a forwarder reports counts only if it is another leader's`(next: NodeID)
+        throws
+    {
+        let world = try PlayedWorld()
+        try world.start()
+        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        world.cluster.state.withLock { $0.unreachableByPing = [NodeID(1), NodeID(3)] }
+        let hint = FakeCluster.Fate.answers(.notLeader(hint: next))
+        let unknown = CallError.refused(code: MetaCallRefusal.outcomeUnknown, message: "lost")
+        let suspectThird: [FakeCluster.Fate] = [
+            .answers(.notLeader(hint: NodeID(3))), .fails(.unreachable(NodeID(3))),
+        ]
+        world.cluster.bend(Self.data, [.fails(Self.lost)] + suspectThird + [hint, .fails(unknown)])
+        let givenUp = ClusterError.outcomeUnknown(
+            "two leaders were lost while they held the command")
+        let result = try world.createBucket().value
+        #expect(result == (next == NodeID(1) ? .success(.bucketCreated) : .failure(givenUp)))
+        #expect(world.client.counters.forwarded.value > 0)
+    }
+
     @Test func `commands that a lost leader held are resent one at a time`() throws {
         let world = try PlayedWorld()
         try world.start()

@@ -42,6 +42,8 @@ final class FakeCluster: Peers {
         var indices: [GroupID: LogIndex] = [:]
         /// The scripted outcomes of the next commands and queries.
         var fates: [GroupID: [Fate]] = [:]
+        /// The nodes that stay suspects, so that calls to them are forwarded.
+        var unreachableByPing: Set<NodeID> = []
         var time = Timestamp(milliseconds: 1_000_000)
     }
 
@@ -167,6 +169,15 @@ final class FakeCluster: Peers {
     func call(
         _ node: NodeID, _ request: PeerRequest, lane: Lane, deadline: Instant
     ) async throws(CallError) -> PeerResponse {
+        if request.kind == MetaCallKind.forward, let call = try? ForwardedCall(unwrapping: request)
+        {
+            return try await self.call(call.node, call.request, lane: lane, deadline: deadline)
+        }
+        if self.state.withLock({ $0.unreachableByPing.contains(node) }),
+            request.kind == MetaCallKind.clock
+        {
+            throw .unreachable(node)
+        }
         let (group, command) = Self.read(request)
         let fate = self.state.withLock { state -> Fate in
             state.calls.append(Call(node: node, group: group, command: command))

@@ -104,6 +104,33 @@ struct EvaluationScenarioTests {
         }
     }
 
+    /// A large command doesn't wait for the commit, unless the overlay has reached its byte limit.
+    @Test(arguments: zip([16 << 20, 1], [3, 1] as [UInt64]))
+    func `large commands get their own entries while the overlay has space`(
+        overlayBytes: Int, entryCount: UInt64
+    ) throws {
+        let world = try MetaWorld(seed: 23) { $0.overlayBytes = overlayBytes }
+        try world.run {
+            let leader = try await Self.leader(among: world.machines, in: world)
+            let process = try #require(world.process(leader))
+            _ = try await Self.allocate(at: leader, in: world)
+            let before = try #require(try await Self.status(of: leader, in: world)).last.index
+            for other in world.machines where other !== leader {
+                world.simulator.network.clog(from: other, to: leader, for: .milliseconds(300))
+            }
+            let request = ProposeRequest(
+                group: .system, commands: [[UInt8](repeating: 0, count: 256 << 10)])
+            for _ in 0..<3 {
+                process.environment.simulatedLoops[0].spawn {
+                    _ = await process.meta.propose(request)
+                }
+                try await world.simulator.loop.sleep(for: .milliseconds(50))
+            }
+            let after = try #require(try await Self.status(of: leader, in: world)).last.index
+            #expect(after.rawValue - before.rawValue == entryCount)
+        }
+    }
+
     @Test func `a leader dies with a full overlay, and its successor continues from those rows`()
         throws
     {

@@ -135,9 +135,9 @@ final class ScriptedCluster {
             let payloads = Self.quoted(line).map { Array($0.utf8) }
             self.step(id, .propose(payloads: payloads, ticket: self.takeTicket()))
         case "read": self.step(id, .readIndex(ticket: self.takeTicket()))
-        case "forget":
+        case "forget", "unreachable":
             guard numbers.count == 2 else { throw SyntaxError(line: line) }
-            self.step(id, .forgetLeader(numbers[1]))
+            self.step(id, verb == "forget" ? .forgetLeader(numbers[1]) : .unreachable(numbers[1]))
         case "transfer":
             guard numbers.count == 2 else { throw SyntaxError(line: line) }
             self.step(id, .transferLeadership(to: numbers[1]))
