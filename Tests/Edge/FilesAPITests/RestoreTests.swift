@@ -174,6 +174,16 @@ import Testing
         }
     }
 
+    @Test func `a cluster of an earlier version refuses a restore, and keeps working`() throws {
+        let store = try Self.backUpFiles(count: 1)
+        try Self.cluster(nodes: 1, seed: 2, release: .first) { testbed in
+            expectEqual(
+                try await store.restore(into: testbed),
+                .failure(.restoreRefused(.upgradeRequired(ClusterVersion.supported.upperBound))))
+            try await APIClient(testbed, "ben").create("ben/file")
+        }
+    }
+
     // MARK: Clusters
 
     private static func body(_ number: Int) -> [UInt8] { bytes(5_000, UInt64(number)) }
@@ -193,10 +203,12 @@ import Testing
     /// Runs a scenario on an empty cluster, whose clocks start ten minutes later with each seed.
     private static func cluster<Value: Sendable>(
         nodes: Int, seed: UInt64, hasAllSlots: Bool = false,
+        release: ClusterVersion = ClusterVersion.supported.upperBound,
         _ scenario: @escaping @Sendable (Testbed) async throws -> Value
     ) throws -> Value {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = nodes
+        settings.release = release
         settings.hasAllSlots = hasAllSlots
         settings.buckets += ["ben", "root"].compactMap { BucketName($0) }
         settings.sweep.uploadTimeout = .seconds(86_400)

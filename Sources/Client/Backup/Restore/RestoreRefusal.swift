@@ -1,8 +1,12 @@
+import Catalog
+
 /// Why a backup cannot be restored into a cluster.
 package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
     case notEmpty
     /// See `RecordRestore.Outcome.notSeeded`.
     case olderCluster
+    /// The backup has this cluster version, which the cluster has not reached.
+    case upgradeRequired(ClusterVersion)
     case slotsBusy
     /// The backup has a row that this release cannot decode.
     case unknownRow(String)
@@ -17,6 +21,9 @@ package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
             "the cluster has users, buckets or files; restore into a new one, which 'holdfast "
                 + "server --data DIR' creates in an empty directory"
         case .olderCluster: "an earlier release created this cluster; restore into a new one"
+        case .upgradeRequired(let version):
+            "the backup needs cluster version \(version); upgrade this cluster first (see "
+                + "'holdfast help upgrade')"
         case .slotsBusy:
             "a slot move or another restore is in progress; run this again when it has ended"
         case .unknownRow(let reason):

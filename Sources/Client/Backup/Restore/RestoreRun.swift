@@ -67,6 +67,7 @@ package struct RestoreRun: Sendable {
             _ = try Self.isVacant(try await self.ask(VacancyQuery(command), in: range.group))
         }
         let survey = try await self.survey()
+        try await self.require(survey.clusterVersion)
 
         let restore = try await self.record(isFinished: false)
         let plan = RestorePlan(
@@ -135,6 +136,15 @@ package struct RestoreRun: Sendable {
     }
 
     // MARK: The cluster
+
+    /// Refuses a backup whose rows the cluster's nodes might not be able to read.
+    private func require(_ version: ClusterVersion) async throws(BackupError) {
+        let isReached: Bool
+        do { isReached = try await self.cluster.hasReached(version, by: self.deadline) } catch {
+            throw .cluster(error)
+        }
+        guard isReached else { throw .restoreRefused(.upgradeRequired(version)) }
+    }
 
     /// Returns the new cluster's ranges of slots.
     private func ranges() async throws(BackupError) -> [SlotAssignment] {

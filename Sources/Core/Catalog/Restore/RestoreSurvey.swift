@@ -37,6 +37,8 @@ package struct RestoreSurvey: Sendable {
     private(set) var maxVersionIndex: UInt64 = 0
     /// The public keys of CloudFront signers. Nothing else of group 0 is restored.
     package private(set) var signerKeys: [LinkKey] = []
+    /// The version of the cluster that was backed up. Its rows may use that version's formats.
+    package private(set) var clusterVersion = ClusterVersion.first
 
     package init() {}
 
@@ -57,6 +59,8 @@ package struct RestoreSurvey: Sendable {
         } else if row.key.starts(with: CatalogKeys.linkKeys) {
             let key = try LinkKey(decoding: row.value)
             if key.grant != nil { self.signerKeys.append(key) }
+        } else if row.key == VersionTable.key {
+            self.clusterVersion = try VersionTable(decoding: row.value).current
         }
     }
 
