@@ -134,7 +134,11 @@ public struct CalendarTime: Hashable, Sendable {
         self.millisecond = millisecond
     }
 
+    /// A time outside the years 0 to 9999, which text formats can't hold, becomes the nearest end
+    /// of that range.
     public init(_ time: Timestamp) {
+        let time = Timestamp(
+            milliseconds: min(max(time.milliseconds, -62_167_219_200_000), 253_402_300_799_999))
         let seconds = time.seconds
         let days = Int(seconds >= 0 ? seconds / 86_400 : (seconds - 86_399) / 86_400)
         let rest = Int(seconds) - days * 86_400

@@ -25,6 +25,14 @@ import Testing
         #expect(calendar.timestamp.milliseconds == Int64(row[0]))
     }
 
+    @Test func `a time beyond the four-digit years becomes the first or last of them`() {
+        #expect(
+            CalendarTime(Timestamp(milliseconds: .min)) == CalendarTime(year: 0, month: 1, day: 1))
+        #expect(
+            CalendarTime(Timestamp(milliseconds: .max)).timestamp + .milliseconds(1)
+                == CalendarTime(year: 10_000, month: 1, day: 1).timestamp)
+    }
+
     @Test func `the day after every day is the next day`() {
         var previous = CalendarTime(Timestamp(milliseconds: -800 * 366 * 86_400_000))
         for number in -800 * 366 + 1..<800 * 366 {
