@@ -42,6 +42,8 @@ int holdfast_lock(int descriptor) {
     return flock(descriptor, LOCK_EX | LOCK_NB) == 0 ? 0 : -errno;
 }
 
+void holdfast_unlock(int descriptor) { flock(descriptor, LOCK_UN); }
+
 static int allocate(int descriptor, int mode, off_t offset, off_t length) {
     int result;
     do result = fallocate(descriptor, mode, offset, length);

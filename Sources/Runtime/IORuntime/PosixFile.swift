@@ -11,6 +11,7 @@ final class PosixFile: File {
     private let number: Int32
     private let path: String
     private let isOpen = Atomic(true)
+    private let isLocked = Atomic(false)
     private let direct = Mutex(Direct())
 
     /// A second descriptor for the file, opened with O_DIRECT. Buffered reads stay coherent,
@@ -37,6 +38,8 @@ final class PosixFile: File {
             if let number = direct.number { Glibc.close(number) }
             direct = Direct(isUsable: false)
         }
+        // Closing would leave the lock to any child process that has not yet called exec.
+        if self.isLocked.load(ordering: .relaxed) { holdfast_unlock(self.number) }
         Glibc.close(self.number)
     }
 
@@ -203,6 +206,7 @@ final class PosixFile: File {
         let result = holdfast_lock(self.number)
         if result == -EWOULDBLOCK { return false }
         if result != 0 { throw self.failure("flock", -result) }
+        self.isLocked.store(true, ordering: .relaxed)
         return true
     }
 

@@ -149,16 +149,14 @@ import Testing
             let second = try files.open(path, .openOrCreate)
             #expect(try first.tryLock())
             #expect(try !second.tryLock())
+            // A child process has copies of all descriptors until it calls exec.
+            let manager = FileManager.default
+            let copies = try manager.contentsOfDirectory(atPath: "/proc/self/fd").filter {
+                (try? manager.destinationOfSymbolicLink(atPath: "/proc/self/fd/\($0)")) == path
+            }.compactMap { Int32($0).map(dup) }
+            defer { for copy in copies { close(copy) } }
             first.close()
-            // A child process of another test shares the lock until it calls exec. That cannot be
-            // observed, so retry for at least ten seconds.
-            var attempts = 0
-            while try !second.tryLock(), attempts < 10_000 {
-                // There is no loop here to sleep on.
-                usleep(1000)
-                attempts += 1
-            }
-            #expect(attempts < 10_000)
+            #expect(try copies.count == 2 && second.tryLock())
         }
     }
 

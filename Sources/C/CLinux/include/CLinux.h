@@ -90,6 +90,7 @@ int holdfast_reopen_direct(int descriptor);
 void *_Nullable holdfast_map_memory(size_t count);
 void holdfast_unmap_memory(void *_Nonnull base, size_t count);
 int holdfast_lock(int descriptor);
+void holdfast_unlock(int descriptor);
 int holdfast_preallocate(int descriptor, off_t offset, off_t length);
 int holdfast_punch_hole(int descriptor, off_t offset, off_t length);
 int holdfast_start_writeback(int descriptor, off_t offset, off_t length);
