@@ -130,8 +130,10 @@ struct LeaderContext: Sendable {
 
     /// Proposes commands in one entry and returns their results, or `nil` if they were postponed or
     /// refused, or their outcome is unknown.
-    func propose(_ commands: [AnyCommand]) async -> [CommandResult]? {
-        guard await !self.meta.mustPostponeOwnCommands(in: self.group) else { return nil }
+    ///
+    /// - Parameter isUrgent: Whether clients wait for the commands, which are then never postponed.
+    func propose(_ commands: [AnyCommand], isUrgent: Bool = false) async -> [CommandResult]? {
+        if !isUrgent, await self.meta.mustPostponeOwnCommands(in: self.group) { return nil }
         let request = ProposeRequest(
             group: self.group, commands: commands.map { CatalogCommand(operation: $0).encoded })
         guard case .applied(_, let results) = await self.meta.propose(request),

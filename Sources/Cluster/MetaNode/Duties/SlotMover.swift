@@ -281,9 +281,9 @@ struct SlotMover: LeaderDuty {
         _ command: C
     ) async throws(MoveError) -> C.Outcome {
         guard await self.lead.isLeading else { throw .over }
-        guard let result = await self.lead.propose([AnyCommand(command)])?.first else {
-            throw .unanswered
-        }
+        // Slots that an earlier attempt released are unavailable until this one takes them back.
+        let results = await self.lead.propose([AnyCommand(command)], isUrgent: true)
+        guard let result = results?.first else { throw .unanswered }
         do throws(CommandRefusal) { return try result.outcome(of: C.self) } catch {
             throw .refused(CommandResult(error))
         }
