@@ -16,8 +16,6 @@ enum LoopDisk: FaultMechanism {
 
     static func configure(_ plan: inout ProcessCluster.Plan) {
         plan.launcher = ["unshare", "--mount", "sh", "-c", Self.mount, "sh"]
-        plan.nodeArguments = ["--reserve-mib", "128", "--low-space-mib", "64"]
-        plan.nodeArguments += ["--ballast-mib", "16"]
     }
 
     static func isAvailable(to cluster: ProcessCluster) async -> Bool {
@@ -97,11 +95,11 @@ extension MachineScenario.Fault {
         }
     }
 
-    /// Leaves less than `--low-space-mib`, even without the ballast. No node may exit.
+    /// Leaves less than the default `--low-space-mib`, even without the ballast. No node may exit.
     static func lowSpace(nodeCount: Int) -> Self {
-        Self(summary: "32 MiB of free space", nodeCount: nodeCount) {
+        Self(summary: "64 MiB of free space", nodeCount: nodeCount) {
             run, nodes throws(ProcessClusterError) in
-            try await LoopDisk.fill(nodes, leftBytes: 32 << 20, in: run)
+            try await LoopDisk.fill(nodes, leftBytes: 64 << 20, in: run)
             try await run.expect("the nodes to report full disks") {
                 await run.cluster.statuses(of: nodes).allSatisfy { $0?.disk?.isFull == true }
             }
