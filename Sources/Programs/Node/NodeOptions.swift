@@ -94,7 +94,9 @@ package struct NodeOptions: Sendable {
             } catch { throw .conflict("--backup-to: \(error)") }
         }
         guard self.memoryBytes >= Self.minMemoryBytes else {
-            throw .conflict("--memory must be at least \(Self.minMemoryBytes >> 20)M")
+            throw .conflict(
+                "--memory is \(self.memoryBytes >> 20)M, but must be at least "
+                    + "\(Self.minMemoryBytes >> 20)M")
         }
 
         let minReserve = self.disk.minReserveBytes
