@@ -49,6 +49,8 @@ package final class Simulator: @unchecked Sendable {
 
     /// Whether a process may exit. If not, an exit fails the run.
     package var allowsTermination = false
+    /// Whether an exit leaves the connections open, as while a core dump is written.
+    package var exitsSilently = false
 
     /// The number of file and store calls made on a loop instead of in `Environment.blocking`. Each
     /// would stall a real node, so tests expect zero.

@@ -42,10 +42,12 @@ struct BadCommandTests {
         }
     }
 
-    @Test func `a command that crashes its leader stops two nodes at most, and both restart`()
-        throws
-    {
+    @Test(arguments: [false, true])
+    func `a command that crashes its leader stops two nodes at most, and both restart`(
+        silently: Bool
+    ) throws {
         try Self.run(with: .crash) { testbed in
+            testbed.simulator.exitsSilently = silently
             let edge = try #require(testbed.others(than: try await testbed.leader()).last)
             _ = try await Self.failedCopy(testbed, through: edge)
             let crashed = testbed.cluster.machines.filter { !$0.terminations.isEmpty }

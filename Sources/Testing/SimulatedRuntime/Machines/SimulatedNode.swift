@@ -179,7 +179,7 @@ extension SimulatedNode {
         let followsDiskError = self.disk.hasFailedProcess
         self.terminations.append(
             Termination(status: status, reason: reason, followsDiskError: followsDiskError))
-        self.crash()
+        if self.simulator.exitsSilently { self.powerCut() } else { self.crash() }
         if followsDiskError { self.onExitAfterDiskError() }
         if !self.simulator.allowsTermination {
             self.simulator.fail(.terminated(node: self.name, status: status, reason: reason))
