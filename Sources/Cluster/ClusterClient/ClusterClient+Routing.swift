@@ -36,8 +36,10 @@ extension ClusterClient {
     ) async throws(ClusterError) -> Value {
         var (attempts, timeouts) = (0, 0)
         var resend: Resend?
+        var silent: Set<NodeID> = []
         defer { if let resend { resend.queue.leave(resend.ticket) } }
         while true {
+            if !silent.isEmpty { try await self.checkResend(to: group, silent, resend, deadline) }
             let request = try await makeRequest(timeouts)
             let now = self.environment.now
             guard now < deadline else { throw .unavailable("no answer before the deadline") }
@@ -63,20 +65,15 @@ extension ClusterClient {
                 if case .cancelled = error { throw .unavailable("the request was cancelled") }
                 if case .tooLarge = error { throw .malformed("\(error)") }
                 let isLoss = Self.mayHaveCrashed(route, request, error, after: resend?.lostLeader)
-                if isLoss, resend != nil {
-                    throw .unavailable("two leaders were lost while they held the command")
+                if isLoss, resend != nil { throw Self.twoLeadersLost }
+                if Self.isCommand(request), error == .deadlineExceeded(mayHaveRun: true) {
+                    silent.insert(route.node)
                 }
                 try await self.pause(before: deadline)
                 if isLoss { resend = try await self.awaitResend(to: group, route.node, deadline) }
                 continue
             }
-            let answer: Answer
-            do throws(FormatError) { answer = try Answer(decoding: response.fittedMessage) } catch {
-                // The call was executed, but its answer is lost.
-                onError(.malformed(error))
-                throw .malformed("cannot decode the response of node \(route.node): \(error)")
-            }
-            switch read(answer) {
+            switch read(try Self.decode(response, from: route.node, onError)) {
             case .answer(let value):
                 self.answered(request.kind, by: route, for: group)
                 return value
@@ -92,13 +89,46 @@ extension ClusterClient {
         }
     }
 
+    private static func decode<Answer: WireMessage>(
+        _ response: PeerResponse, from node: NodeID, _ onError: (CallError) -> Void
+    ) throws(ClusterError) -> Answer {
+        do throws(FormatError) { return try Answer(decoding: response.fittedMessage) } catch {
+            // The call was executed, but its answer is lost.
+            onError(.malformed(error))
+            throw .malformed("cannot decode the response of node \(node): \(error)")
+        }
+    }
+
+    private static let twoLeadersLost = ClusterError.unavailable(
+        "two leaders were lost while they held the command")
+
+    private static func isCommand(_ request: PeerRequest) -> Bool {
+        [MetaCallKind.propose, MetaCallKind.userCommand, MetaCallKind.signIn].contains(request.kind)
+    }
+
+    /// Gives a command up while two nodes that received it don't respond. A crashed process keeps
+    /// its connections open until it has written its backtrace or core dump.
+    ///
+    /// - Parameter silent: The nodes at which the command timed out.
+    private func checkResend(
+        to group: GroupID, _ silent: Set<NodeID>, _ resend: Resend?, _ deadline: Instant
+    ) async throws(ClusterError) {
+        let downCount = silent.union(resend.map { [$0.lostLeader] } ?? []).count(
+            where: self.isSuspect)
+        guard downCount < 2 else { throw Self.twoLeadersLost }
+        guard downCount == 1, self.state.withLock({ $0.routes.leader(of: group) }) == nil else {
+            return
+        }
+        // Find the leader first, so that a follower that is down doesn't count as the second.
+        _ = try await self.readIndex(of: group, deadline: deadline)
+    }
+
     /// Returns whether a command may have crashed the node that it was sent to. Such a command is
     /// resent only once, so that it can't stop one leader after another.
     private static func mayHaveCrashed(
         _ route: GroupRoutes.Route, _ request: PeerRequest, _ error: CallError, after lost: NodeID?
     ) -> Bool {
-        let commandKinds = [MetaCallKind.propose, MetaCallKind.userCommand, MetaCallKind.signIn]
-        guard commandKinds.contains(request.kind) else { return false }
+        guard Self.isCommand(request) else { return false }
         guard route.forwarder != nil else { return error == .connectionLost(mayHaveRun: true) }
         // A forwarder may notice the same crash later.
         guard case .refused(MetaCallRefusal.outcomeUnknown, _) = error else { return false }
