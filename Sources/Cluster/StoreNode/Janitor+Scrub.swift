@@ -90,11 +90,16 @@ extension Janitor {
             case .device(let reason): reason
             }
         if let problem {
-            try await self.reportBadCopy(ChunkKey(slot: row.slot, name: row.name))
-            pass.badChunks &+= 1
+            let key = ChunkKey(slot: row.slot, name: row.name)
+            let isInUse = try await self.isInUse(key)
+            if isInUse {
+                try await self.reportBadCopy(key)
+                pass.badChunks &+= 1
+            }
             self.counters.corrupt.add()
             self.logger.warning(
-                "the scrub found a bad chunk", ["chunk": "\(row.name)", "reason": problem])
+                "the scrub found a bad chunk",
+                ["chunk": "\(row.name)", "reason": problem, "in_use": "\(isInUse)"])
         }
         self.counters.scrubbed.add()
         pass.checkedChunks &+= 1
@@ -104,6 +109,17 @@ extension Janitor {
         // A scheduled scrub may take half its period, which leaves a busy disk to its clients.
         let spread = self.settings.scrubPeriod / 2 / max(1, Int(clamping: pass.totalChunks))
         return began + max(share, min(spread, Self.scrubPollInterval))
+    }
+
+    /// Returns whether the catalog relies on this store's copy. Any other copy is not repaired but
+    /// deleted, hours later, and would fail every scrub until then.
+    private func isInUse(_ chunk: ChunkKey) async throws(JanitorError) -> Bool {
+        guard let group = self.cluster.group(owning: chunk.slot) else { return true }
+        return switch try await self.query(ChunkStatesQuery([chunk]), in: group).first {
+        case .present(let row): row.isLive && row.nodes.contains(self.node)
+        case .absent: false
+        case .slotNotOwned, nil: true
+        }
     }
 
     /// Publishes a step's progress, unless an operator has replaced its scrub meanwhile.

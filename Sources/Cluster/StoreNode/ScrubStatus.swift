@@ -44,8 +44,9 @@ package struct ScrubStatus: Equatable, Sendable {
 
     package init() {}
 
-    /// The bad chunks of the current and the last scrub. A complete clean scrub resets it.
-    package var badChunks: UInt64 { (self.current?.badChunks ?? 0) &+ (self.last?.badChunks ?? 0) }
+    /// The bad chunks of the current or the last scrub, which may have found the same ones. A
+    /// complete clean scrub resets it.
+    package var badChunks: UInt64 { max(self.current?.badChunks ?? 0, self.last?.badChunks ?? 0) }
 
     /// Returns whether a scheduled scrub should start. A last scrub far in the future doesn't
     /// count, or a clock that was once wrong would stop all scrubbing.

@@ -35,6 +35,13 @@ struct ScrubStatusTests {
         #expect(skipped == [1_001, 1_010])
     }
 
+    @Test func `a chunk that two scrubs find is counted once`() {
+        var (status, pass) = (ScrubStatus(), Self.scheduled)
+        pass.badChunks = 1
+        (status.current, status.last) = (pass, pass)
+        #expect(status.badChunks == 1)
+    }
+
     @Test func `a status survives encoding`() throws {
         var status = ScrubStatus()
         (status.current, status.last) = (Self.scheduled, Self.scheduled)

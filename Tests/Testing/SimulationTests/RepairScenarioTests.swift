@@ -241,7 +241,7 @@ extension Testbed {
     }
 
     /// Gives a store a copy that the metadata doesn't record.
-    fileprivate func copy(
+    func copy(
         _ name: ChunkName, from source: SimulatedNode, to target: SimulatedNode
     ) async throws {
         let sourceStore = try #require(self.cluster.node(on: source)?.store)

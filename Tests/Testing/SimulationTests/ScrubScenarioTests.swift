@@ -65,6 +65,24 @@ import Testing
         }
     }
 
+    @Test func `a scrub doesn't count a stray copy, which nothing would repair`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.janitor.orphanGrace = .seconds(3_600)
+        try Testbed(seed: 76, settings).run { testbed in
+            let name = try key("one-chunk")
+            try await testbed.retry { await $0.put(name, bytes(200_000), through: testbed[0]) }
+            let held = try await testbed.inventories()
+            let holder = try #require(held.firstIndex { !$0.isEmpty })
+            let other = try #require(held.firstIndex { $0.isEmpty })
+            let chunk = try #require(held[holder].first)
+            try await testbed.copy(chunk, from: testbed[holder], to: testbed[other])
+            try Self.corrupt(testbed[other])
+            let reports = try await Self.scrub(testbed)
+            #expect(reports.map { $0.status?.badChunks } == [0, 0, 0, 0, 0])
+            #expect(try testbed.node(other).janitor?.counters.corrupt.value == 1)
+        }
+    }
+
     @Test func `a scrub reports a store that is down, and doesn't wait for it`() throws {
         try Self.run { testbed in
             testbed[2].crash()
