@@ -10,11 +10,12 @@ import Testing
 /// Plants bugs in `CopyObject`, which strike after the command has written its rows.
 struct BadCommandTests {
     private static func run(
-        with bug: CommandBug, _ scenario: @escaping @Sendable (Testbed) async throws -> Void
+        with bug: CommandBug, seed: UInt64 = 7,
+        _ scenario: @escaping @Sendable (Testbed) async throws -> Void
     ) throws {
         let hooks = SimulatedHooks(seed: 1, bug: nil)
         hooks.commandBug = bug
-        let testbed = try Testbed(seed: 7)
+        let testbed = try Testbed(seed: seed)
         testbed.simulator.allowsTermination = true
         hooks.whileInstalled { testbed.run(scenario) }
     }
@@ -42,11 +43,11 @@ struct BadCommandTests {
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(arguments: [false, true], 1...UInt64(4))
     func `a command that crashes its leader stops two nodes at most, and both restart`(
-        silently: Bool
+        silently: Bool, seed: UInt64
     ) throws {
-        try Self.run(with: .crash) { testbed in
+        try Self.run(with: .crash, seed: seed) { testbed in
             testbed.simulator.exitsSilently = silently
             let edge = try #require(testbed.others(than: try await testbed.leader()).last)
             _ = try await Self.failedCopy(testbed, through: edge)
