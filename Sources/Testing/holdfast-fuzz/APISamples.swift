@@ -1,8 +1,9 @@
 /// The samples of `APISession`: one valid request per line, for each operation that parses
 /// something of its own.
 ///
-/// A word `name=member` before a request stores that JSON member or XML element of the response,
-/// and `$name` inserts it.
+/// A line begins with the expected status, unless that is 2xx. A word `name=member` before the
+/// request stores that JSON member, XML element or `Set-Cookie` of the response, and `$name`
+/// inserts it. No name may begin with another.
 enum APISamples {
     /// The requests that create what the others refer to.
     static let setup = Self.lines(
@@ -19,6 +20,8 @@ enum APISamples {
         link=id page=path POST /v1/files/$dir/links||{"role":"editor","title":"t",\#
         "lifetime_seconds":900}
         box=path POST /v1/files/$dir/links||{"role":"uploader"}
+        locked=path POST /v1/files/$dir/links||{"password":"open sesame"}
+        invitation=token POST /v1/users/ben/invitation
         patch=id POST /v1/uploads||{"path":"/ada/p","size":10,"mime_type":"a/b","keep_both":true,\#
         "base":{"file_id":"$file","version_id":"$new"},"modified_at":"2026-01-01T00:00:00Z"}
         MKCOL /remote.php/dav/uploads/ada/u|Destination: /remote.php/dav/files/ada/u
@@ -38,7 +41,8 @@ enum APISamples {
         "base":{"file_id":"$file","version_id":"$new"}}
         """#)
 
-    static let others = [Self.files, Self.webDAV, Self.s3, Self.textbook].flatMap(Self.lines)
+    static let others = [Self.files, Self.credentials, Self.webDAV, Self.s3, Self.textbook]
+        .flatMap(Self.lines)
 
     private static let files = #"""
         PATCH /v1/me||{"display_name":"A","email":"a@b.cd"}
@@ -68,6 +72,10 @@ enum APISamples {
         GET /v1/files/$file/sums?version_id=$new&offset=0&piece_size=4096&length=4194304
         GET /v1/content/ada/d/a?version_id=$old&download=true|Range: bytes=1-2,-3
         GET /v1/archive/ada/d?format=zip|Range: bytes=10-200
+        PUT /v1/archive/ada/x?parents=true|Content-Type: application/octet-stream||$tar
+        PUT /v1/content/ada/z|Content-Encoding: zstd||$zstd
+        404 GET /v1/files/$file/thumbnail?size=medium&version_id=$new
+        POST /v1/files/$dir/fences/18446744073709551615
         POST /v1/fetch||{"files":[{"id":"$file","version_id":"$new","ranges":[[1,2]]}]}
         POST /v1/download-urls||{"expires_in":60,"network":"10.0.0.0/8","files":[{"id":"$file"}]}
         POST /v1/files/$file/copy||{"parent_id":"$dir","name":"c","replace":true}
@@ -91,6 +99,18 @@ enum APISamples {
         POST /v1/trash/restore||{"drive":"ada","since":"2026-01-01T00:00:00Z",\#
         "until":"2026-01-01T01:00:00Z"}
         PUT $box?upload|Upload-Key: 0123456789abcdef0123456789abcdef||{"name":"n","size":5}
+        """#
+
+    private static let credentials = #"""
+        GET /v1/me|Cookie: a=b; holdfast-session=$session
+        PROPFIND /dav/ada|Depth: 0|Authorization: Basic $basic
+        303 cookie=Set-Cookie POST $locked||password=open+sesam%65
+        GET $locked?after=YQ|Accept: text/html|Cookie: a=b; $cookie
+        GET $locked/b?download|Authorization: Basic Om9wZW4gc2VzYW1l|User-Agent: curl/8
+        POST /v1/invitations||{"username":"ben","token":"$invitation","password":"open sesame 1"}
+        POST /v1/me/reauthenticate||{"password":"correct horse","code":"123456"}
+        400 PUT /v1/me/two-factor||{"secret":"MFRGGZDFMZTWQ2LKMFRGGZDFMZTWQ2LK","code":"123456"}
+        401 PUT /v1/me/password||{"current_password":"wrong","password":"open sesame 2"}
         """#
 
     private static let webDAV = #"""
@@ -117,6 +137,7 @@ enum APISamples {
         ||{"path":"/d/b","shareType":3,"permissions":1,"expireDate":"2026-02-01"}
         GET /ocs/v2.php/apps/files_sharing/api/v1/shares?path=%2Fd%2Fb|OCS-APIRequest: true
         PROPFIND /remote.php/dav/trashbin/ada/trash|Depth: 1
+        404 GET /index.php/core/preview.png?file=%2Fd%2Fb&x=32&y=32
         POST /index.php/login/v2|User-Agent: mirall/3.1 (Linux)
         GET /index.php/login/v2/flow/0-0.1767225600.a.b
         """#

@@ -1,4 +1,5 @@
 import CFuzzing
+import Compression
 import Cryptography
 import EdgeNode
 import HTTPSyntax
@@ -28,9 +29,14 @@ final class APISession: @unchecked Sendable {
 
     private var user = APISession.start()
     private var requestCount = 0
-    private var variables: [(name: String, value: String)] = []
+    private lazy var variables: [String: [UInt8]] = [
+        "session": Array(sample(self.user.token).utf8),
+        "basic": Array(Base64.encode(Array("ada:\(sample(self.user.token))".utf8)).utf8),
+        "tar": FuzzTarget.tarSample,
+        "zstd": Zstd.compress(Array("0123456789".utf8)[...], level: 3),
+    ]
 
-    /// Runs the samples, which must all succeed, and makes a target of them.
+    /// Runs the samples, which must all get the status they expect, and makes a target of them.
     static func target() -> FuzzTarget {
         let session = APISession()
         let setup = APISamples.setup.map(session.runSample)
@@ -83,25 +89,33 @@ final class APISession: @unchecked Sendable {
     /// Runs a line of `APISamples`, and returns its request.
     private func runSample(_ line: String) -> [UInt8] {
         var words = line.splitBytes(separator: " ")[...]
+        let status = words.first.flatMap { Int($0) }
+        if status != nil { words.removeFirst() }
         let captures = words.prefix { $0.containsByte("=") }.map { $0.splitBytes(separator: "=") }
         words.removeFirst(captures.count)
-        let request = self.variables.reduce(words.joined(separator: " ")) {
-            $0.replacing("$" + $1.name, with: $1.value)
+        let request = self.variables.reduce(Array(words.joined(separator: " ").utf8)) {
+            $0.replacing("$\($1.key)".utf8, with: $1.value)
         }
-        let response = self.send(Array(request.utf8))
-        guard let response, response.isSuccess else {
-            holdfast_fuzz_fail("\(request.prefix(60)) failed: \(response?.text ?? "")")
+        let response = self.send(request)
+        guard let response, status.map({ $0 == response.status }) ?? response.isSuccess else {
+            holdfast_fuzz_fail("\(line) got \(response?.status ?? 0): \(response?.text ?? "")")
         }
         for capture in captures {
-            let text = response.text
-            let name =
-                text.firstRange(of: "\"\(capture[1])\":\"")
-                ?? text.firstRange(of: "<\(capture[1])>")
-            guard let name else { holdfast_fuzz_fail("no \(capture[1]) in \(text)") }
-            let value = text[name.upperBound...].prefix { $0 != "\"" && $0 != "<" }
-            self.variables.append((String(capture[0]), String(value)))
+            let value = Self.value(of: String(capture[1]), in: response)
+            self.variables[String(capture[0])] = Array(value.utf8)
         }
-        return Array(request.utf8)
+        return request
+    }
+
+    /// Returns a header without its parameters, a JSON member or an XML element.
+    private static func value(of name: String, in response: APIUser.Response) -> Substring {
+        if name == "Set-Cookie" {
+            return sample(response.headers.text("set-cookie")).prefix { $0 != ";" }
+        }
+        let text = response.text
+        guard let start = text.firstRange(of: "\"\(name)\":\"") ?? text.firstRange(of: "<\(name)>")
+        else { holdfast_fuzz_fail("no \(name) in \(text)") }
+        return text[start.upperBound...].prefix { $0 != "\"" && $0 != "<" }
     }
 
     /// Returns `nil` if the request is not valid HTTP, or gets no response.
@@ -111,7 +125,6 @@ final class APISession: @unchecked Sendable {
         let lines = input[..<separator.lowerBound].split(separator: UInt8(ascii: "|"))
         let fields = lines.map { $0.split(separator: 32, maxSplits: 1) }
         guard let first = fields.first, fields.allSatisfy({ $0.count == 2 }) else { return nil }
-        let (user, machine) = (self.user, self.user.cluster.machines[0])
         let method = String(decoding: first[0], as: UTF8.self)
         let target = first[1].map {
             (33...126).contains($0) ? String(UnicodeScalar($0)) : "%" + Hex.encode([$0])
@@ -141,6 +154,8 @@ final class APISession: @unchecked Sendable {
             for (name, value) in headers { try block.add(name, value) }
             _ = try OutgoingRequest(Method(method), target: target, host: "h", headers: block)
         } catch { return nil }
+        let user = request.contains("cookie") ? self.user.anonymous : self.user
+        let machine = user.cluster.machines[0]
         return Self.run(in: user.cluster) {
             await user.send(method, target, headers: headers, body: body, through: machine)
         }

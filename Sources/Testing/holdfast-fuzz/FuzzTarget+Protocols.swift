@@ -34,6 +34,8 @@ extension FuzzTarget {
                 + "\(Self.signature) HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n",
             "GET /a?AWSAccessKeyId=KEY&Expires=1&Signature=YQ%3D%3D&Key-Pair-Id=K&hf-policy=AQ"
                 + "&hf-signature=AQ HTTP/1.0\r\nConnection: keep-alive\r\n\r\n",
+            "GET /a HTTP/1.1\r\nHost: h\r\nCookie: CloudFront-Key-Pair-Id=K; CloudFront-Policy=e30_"
+                + "; CloudFront-Signature=YQ__\r\n\r\n",
             parse: Self.request),
         Self("http.response", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nETag: \"a\"\r\n\r\n") {
             var parser = ResponseParser()
@@ -127,7 +129,8 @@ extension FuzzTarget {
         _ = (Conditions(headers), QueryParameter.split(query[...]), LinkTarget(rawPath: head.path))
         _ = (ForwardedHop.standard(in: headers), ForwardedHop.conventional(in: headers))
         _ = (try? SigV4Claim.read(request, rules: Self.rules), try? SigV2Claim.read(request))
-        _ = (try? Link.read(rawQuery: query), try? CloudFrontClaim.read(rawQuery: query))
+        _ = try? Link.read(rawQuery: query)
+        _ = try? CloudFrontClaim.read(rawQuery: query, cookies: headers.all("cookie"))
         return head
     }
 
@@ -194,9 +197,11 @@ extension FuzzTarget {
         return true
     }
 
-    private static var tarSample: [UInt8] {
-        let path = String(repeating: "long/", count: 60) + "name"
-        return TarWriter.header(of: ArchiveEntry(path, .file, modifiedNanoseconds: 1_500_000_001))
+    /// An archive of one file, with an extended header.
+    static var tarSample: [UInt8] {
+        let path = String(repeating: "long name of a folder/", count: 14) + "name"
+        let entry = ArchiveEntry(path, .file, sizeBytes: 1, modifiedNanoseconds: 1_500_000_001)
+        return TarWriter.header(of: entry) + [97] + TarWriter.padding(after: 1) + TarWriter.end
     }
 
     /// Corrects each header's checksum, which would otherwise refuse almost every input.

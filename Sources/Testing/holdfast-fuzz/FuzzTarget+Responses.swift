@@ -1,4 +1,5 @@
 import FileClient
+import IORuntime
 import Primitives
 
 extension FuzzTarget {
@@ -101,6 +102,16 @@ extension FuzzTarget {
             _ = try await rewind.activity()
             _ = try await rewind.preview(to: "t")
             return try await rewind.rewind(to: "t") { _ in }
+        },
+        ScriptedEdge.target(
+            "archive", Self.folder.replacing(#""files":1"#, with: #""files":8"#),
+            String(decoding: Self.tarSample, as: UTF8.self)
+        ) {
+            // An archive is used only for a new directory.
+            try await $0.client.get(
+                Self.path, into: "/archive-\($0.environment.now.nanoseconds)",
+                progress: TransferProgress()
+            ) { _ in }
         },
         ScriptedEdge.target("put", Self.file) {
             try await $0.client.objects.put(bytes: Self.content, as: Self.path)

@@ -60,6 +60,12 @@ extension FuzzTarget {
                 + "</CORSConfiguration>"
         ) { try CORSDocument.read($0) },
         Self(
+            "document.acl",
+            "<AccessControlPolicy><AccessControlList><Grant><Grantee><ID>ada</ID></Grantee>"
+                + "<Permission>FULL_CONTROL</Permission></Grant></AccessControlList>"
+                + "</AccessControlPolicy>"
+        ) { try ACLOperations.check($0, owner: sample(OwnerID("ada"))) },
+        Self(
             "document.post-policy",
             #"{"expiration":"2026-01-01T00:00:00Z","conditions":[{"bucket":"b"},"#
                 + #"["starts-with","$key","a"],["content-length-range",1,10]]}"#
