@@ -42,9 +42,11 @@ package struct HealthMonitor: Sendable {
             }
         }
         let gone = Set(known.nodes.map(\.id).filter { !cluster.isLive(NodeID($0)) })
+        let removed = Set(cluster.nodes.filter(\.isRemoved).map(\.id.rawValue))
         let now = cluster.environment.now
         return cluster.health.withLock { health in
-            let status = health.table.evaluate(known, asked: asked, gone: gone, now: now)
+            let status = health.table.evaluate(
+                known, asked: asked, gone: gone, removed: removed, now: now)
             health.latest = status
             return status
         }

@@ -8,18 +8,20 @@ extension ClusterStatus {
     /// Those that renew themselves do so earlier.
     private static let expiryWarningSeconds: UInt64 = 30 * 86_400
 
-    var failingChecks: [HealthProblem] {
-        HealthCheck.allCases.map { HealthProblem($0, self.details(of: $0)) }
+    func failingChecks(removed: Set<UInt32>) -> [HealthProblem] {
+        HealthCheck.allCases.map { HealthProblem($0, self.details(of: $0, removed)) }
             .filter { !$0.details.isEmpty }
     }
 
-    private func details(of check: HealthCheck) -> [String] {
+    private func details(of check: HealthCheck, _ removed: Set<UInt32>) -> [String] {
         switch check {
         case .noQuorum: self.groupsWithoutQuorum
         case .dataLost: self.unreadableData
         case .nodeDown:
             self.nodes.filter { $0.state == .down || $0.state == .joining }
                 .map { "node \($0.id) is \($0.state == .down ? "down" : "still joining")" }
+                + removed.intersection(self.groups.flatMap(\.voters)).sorted()
+                .map { "node \($0) was removed, and its votes are still being reassigned" }
         case .linkBroken: self.brokenLinks
         case .nearlyFull: self.onEachNode(Self.fullDisks)
         case .copiesMissing:

@@ -29,8 +29,10 @@ package struct ReportTable: Sendable {
     ///   - known: What the cluster's tables say.
     ///   - asked: When the latest round of requests began.
     ///   - gone: The nodes whose processes are known to have ended.
+    ///   - removed: The former members, which groups count as voters until they have replaced them.
     package mutating func evaluate(
-        _ known: ClusterStatus, asked: Instant, gone: Set<UInt32>, now: Instant
+        _ known: ClusterStatus, asked: Instant, gone: Set<UInt32>, removed: Set<UInt32>,
+        now: Instant
     ) -> ClusterStatus {
         var status = known
         let members = Set(known.nodes.map(\.id))
@@ -55,7 +57,7 @@ package struct ReportTable: Sendable {
             status.nodes[index].state = .unreachable
         }
         status.groups = known.groups.map { self.judge($0, by: reports, among: status.nodes, now) }
-        status.problems = status.failingChecks
+        status.problems = status.failingChecks(removed: removed)
         return status
     }
 

@@ -39,9 +39,12 @@ struct Cluster {
     mutating func silence(_ nodes: UInt32...) { for node in nodes { self.reports[node] = nil } }
 
     /// Runs a round some seconds after the last.
-    mutating func check(after seconds: Int = 6, gone: Set<UInt32> = []) -> ClusterStatus {
+    mutating func check(after seconds: Int = 6, gone: Set<UInt32> = [], removed: Set<UInt32> = [])
+        -> ClusterStatus
+    {
         self.now = self.now + .seconds(seconds)
         for report in self.reports.values { self.table.record(report, asked: self.now) }
-        return self.table.evaluate(self.known, asked: self.now, gone: gone, now: self.now)
+        return self.table.evaluate(
+            self.known, asked: self.now, gone: gone, removed: removed, now: self.now)
     }
 }

@@ -65,6 +65,15 @@ struct HealthCheckTests {
         #expect(cluster.check().problems == [problem])
     }
 
+    @Test func `a removed node is a problem until no group counts it as a voter`() {
+        var cluster = Cluster()
+        cluster.known.nodes.removeLast()
+        let details = ["node 5 was removed, and its votes are still being reassigned"]
+        #expect(cluster.check(removed: [5]).problems == [HealthProblem(.nodeDown, details)])
+        for group in 0...1 { cluster.reports[2]?.groups[group].voters = [1, 2, 3, 4] }
+        #expect(cluster.check(removed: [5]).problems == [])
+    }
+
     @Test func `a node that misses one round is stale, and down only if its process is gone`() {
         var cluster = Cluster()
         cluster.silence(4, 5)
