@@ -164,20 +164,27 @@ package struct ChaosWorkload: Sendable {
         }
     }
 
+    /// Returns whether the edge responded with the object, or with its absence.
+    @discardableResult
     private func read(
         _ object: RemotePath, _ client: FileClient, edge: String, isFinal: Bool
-    ) async {
+    ) async -> Bool {
         let floor = await self.history.readFloor(object)
         let began = self.cluster.loop.now
         do throws(FileClientError) {
             let bytes = try await client.objects.bytes(of: object, limit: Self.maxObjectBytes)
             self.cluster.timeline.operation(since: began, succeeded: true)
             await self.history.read(object, bytes, since: floor, edge: edge, isFinal: isFinal)
+            return true
         } catch {
             self.cluster.timeline.operation(since: began, succeeded: false)
             await self.history.readFailed(object, error, edge: edge, isFinal: isFinal)
+            return false
         }
     }
+
+    /// The run has failed by then, and without a quorum each further read would wait for a timeout.
+    private static let maxFinalReadFailures = 5
 
     /// Reads every object that was ever written, each through a single edge, using the edges of
     /// `nodes` in turn.
@@ -187,9 +194,12 @@ package struct ChaosWorkload: Sendable {
             for (index, node) in nodes.enumerated() {
                 group.addTask {
                     let client = self.cluster.client(edgesOf: [node])
-                    for position in stride(from: index, to: objects.count, by: nodes.count) {
-                        await self.read(
+                    var failures = 0
+                    for position in stride(from: index, to: objects.count, by: nodes.count)
+                    where failures < Self.maxFinalReadFailures {
+                        let isAnswered = await self.read(
                             objects[position], client, edge: "node \(node)", isFinal: true)
+                        if !isAnswered { failures += 1 }
                     }
                 }
             }

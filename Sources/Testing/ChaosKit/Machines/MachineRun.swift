@@ -115,7 +115,10 @@ package struct MachineRun: Sendable {
             // No check fails while a new leader has yet to count its group's missing copies.
             return status.hasCountedCopies && !status.isDegraded
                 && status.reports.count(where: \.ready) == count
-                && status.groups.allSatisfy { $0.voters.count == count }
+                && status.groups.allSatisfy {
+                    $0.voters.count == count
+                        && status.leaderReplica(of: $0)?.isReconfiguring == false
+                }
         }
     }
 
