@@ -187,7 +187,7 @@ package struct ChaosWorkload: Sendable {
     private static let maxFinalReadFailures = 5
 
     /// Reads every object that was ever written, each through a single edge, using the edges of
-    /// `nodes` in turn.
+    /// `nodes` in turn. It gives up on an edge after `maxFinalReadFailures` errors.
     package func readEverything(through nodes: [NodeID]) async {
         let objects = await self.history.ledger.objects
         await withTaskGroup(of: Void.self) { group in
