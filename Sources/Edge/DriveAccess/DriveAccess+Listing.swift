@@ -37,6 +37,24 @@ extension DriveAccess {
         return shares
     }
 
+    /// Returns whether a share is upload-only, is still in effect, and its item isn't deleted.
+    ///
+    /// The list of shares lags behind the grants, so only the drive's group can confirm a share.
+    /// For the other roles, looking up the item does that.
+    package func confirmsUploader(
+        _ share: Share, for subject: Subject, deadline: Instant
+    ) async throws(DriveError) -> Bool {
+        guard share.notice.role == .uploader else { return false }
+        let item = share.notice.item
+        var query = UploadPreflightQuery(
+            for: 0, at: ItemPath(from: item.number), in: item.drive, by: subject)
+        query.precondition = .present
+        do { return try await self.query(query, deadline: deadline).refusal == nil } catch {
+            guard case .refused = error else { throw error }
+            return false
+        }
+    }
+
     /// Accepts or declines an item that is shared with the user or with their teams.
     ///
     /// - Throws: `.refused(.noSuchItem)` if it isn't.

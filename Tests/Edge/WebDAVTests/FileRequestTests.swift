@@ -133,6 +133,26 @@ import Testing
         }
     }
 
+    @Test(arguments: ["/grants/dora", ""])
+    func `an upload-only folder disappears as soon as it is unshared or deleted`(
+        suffix: String
+    ) throws {
+        try DAVClient.run(.plain) { dora, carl in
+            try await carl.create("inbox/")
+            let id = try await carl.share("inbox", with: dora, as: "uploader")
+            let inbox = "/dav/\(id)/"
+            try await dora.api.eventually {
+                try await dora.list("/dav/").contains { $0.path == inbox }
+            }
+            expectEqual(try await dora.api.get("shares/with-me").rows("shares", "state").count, 1)
+
+            try await carl.api.expect(suffix.isEmpty ? 200 : 204, "DELETE files/\(id)\(suffix)")
+            try await dora.expect(404, "PROPFIND \(inbox)", headers: ["Depth": "0"])
+            expectTrue(try await !dora.list("/dav/").contains { $0.path == inbox })
+            try await dora.api.get("shares/with-me").has(["shares": []])
+        }
+    }
+
     // MARK: Names that differ only in case or in Unicode normalization
 
     @Test func `a path in another case names nothing for a case-sensitive client`() throws {

@@ -32,7 +32,11 @@ enum ShareOperations {
                 guard case .refused = error else { throw Refusal(of: error) }
                 // The item was deleted or access was just revoked, unless the user is an uploader,
                 // who sees only its name.
-                guard notice.role == .uploader else { continue }
+                let isUploader = try await mappingErrors { () throws(DriveError) in
+                    try await request.drives.confirmsUploader(
+                        share, for: subject, deadline: request.deadline)
+                }
+                guard isUploader else { continue }
                 file = FileDocument.make(notice)
             }
             entries.append(

@@ -11,8 +11,12 @@ import Primitives
 /// They aren't mounted in the sync clients' tree, because a client deletes its copy of whatever a
 /// listing omits.
 enum UploadOnlyFolders {
-    static func includes(_ share: Share) -> Bool {
-        share.notice.role == .uploader && share.notice.isFolder
+    static func includes(_ share: Share, _ request: DAVRequest) async throws(DAVProblem) -> Bool {
+        guard share.notice.isFolder else { return false }
+        return try await mappingErrors { () throws(DriveError) in
+            try await request.drives.confirmsUploader(
+                share, for: request.subject, deadline: request.deadline)
+        }
     }
 
     /// Serves a `PROPFIND` of such a folder, or of a file that the user has just uploaded to it.
@@ -27,8 +31,8 @@ enum UploadOnlyFolders {
         let shares = try await mappingErrors { () throws(DriveError) in
             try await request.drives.shares(with: request.subject, deadline: request.deadline)
         }
-        guard let share = shares.first(where: { $0.notice.item == folder && self.includes($0) })
-        else { return false }
+        let share = shares.first { $0.notice.item == folder && $0.notice.role == .uploader }
+        guard let share, try await self.includes(share, request) else { return false }
         var response = MultiStatus()
         if let name = place.names.first {
             guard let sent = try await self.recentUpload(name, in: folder, request) else {

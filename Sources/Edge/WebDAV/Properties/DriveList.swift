@@ -25,7 +25,9 @@ enum DriveList {
                 do throws(DAVProblem) { try await listing.add(to: &response) } catch {
                     // The grant was just revoked, or is upload-only.
                     guard error.status == .notFound else { throw error }
-                    if let share = listed.share, UploadOnlyFolders.includes(share) {
+                    if let share = listed.share,
+                        try await UploadOnlyFolders.includes(share, request)
+                    {
                         UploadOnlyFolders.describe(share, at: href + "/", wanted, in: &response)
                     }
                 }
