@@ -20,12 +20,12 @@ extension ClusterStatus {
         case .nodeDown:
             self.nodes.filter { $0.state == .down || $0.state == .joining }
                 .map { "node \($0.id) is \($0.state == .down ? "down" : "still joining")" }
-                + removed.intersection(self.groups.flatMap(\.voters)).sorted()
-                .map { "node \($0) was removed, and its votes are still being reassigned" }
         case .linkBroken: self.brokenLinks
         case .nearlyFull: self.onEachNode(Self.fullDisks)
         case .copiesMissing:
             self.missingCopies + self.onEachNode { $0.hasLostChunks ? ["has lost its chunks"] : [] }
+                + removed.intersection(self.groups.flatMap(\.voters)).sorted()
+                .map { "node \($0) was removed, and its votes are still being reassigned" }
         case .replicaDamaged: self.onEachNode { $0.groups.compactMap(Self.damage) }
         case .clockSkew: self.onEachNode(Self.clockSkew)
         case .certificateExpiring: self.onEachNode { $0.certificates.compactMap(Self.expiry) }

@@ -56,14 +56,17 @@ package struct ReportTable: Sendable {
         where member.state == .down && connected.contains(member.id) {
             status.nodes[index].state = .unreachable
         }
-        status.groups = known.groups.map { self.judge($0, by: reports, among: status.nodes, now) }
+        let absent = removed.union(status.nodes.filter { $0.state == .down }.map(\.id))
+        status.groups = known.groups.map {
+            self.judge($0, by: reports, among: status.nodes, absent: absent, now)
+        }
         status.problems = status.failingChecks(removed: removed)
         return status
     }
 
     private mutating func judge(
         _ known: ClusterStatus.Group, by reports: [NodeReport],
-        among nodes: [ClusterStatus.Member], _ now: Instant
+        among nodes: [ClusterStatus.Member], absent: Set<UInt32>, _ now: Instant
     ) -> ClusterStatus.Group {
         var group = known
         let replicas = reports.compactMap { report in
@@ -79,9 +82,8 @@ package struct ReportTable: Sendable {
                 nodes.contains { $0.id == leader && $0.state == .unreachable }
             }
         }
-        let down = nodes.count { group.voters.contains($0.id) && $0.state == .down }
         // A leader takes a moment to notice that it has lost its majority.
-        guard group.voters.count - down >= group.majority else {
+        guard group.voters.count(where: { !absent.contains($0) }) >= group.majority else {
             group.leader = nil
             return group
         }

@@ -69,9 +69,16 @@ struct HealthCheckTests {
         var cluster = Cluster()
         cluster.known.nodes.removeLast()
         let details = ["node 5 was removed, and its votes are still being reassigned"]
-        #expect(cluster.check(removed: [5]).problems == [HealthProblem(.nodeDown, details)])
+        #expect(cluster.check(removed: [5]).problems == [HealthProblem(.copiesMissing, details)])
         for group in 0...1 { cluster.reports[2]?.groups[group].voters = [1, 2, 3, 4] }
         #expect(cluster.check(removed: [5]).problems == [])
+    }
+
+    @Test func `a removed voter doesn't count towards the quorum`() {
+        var cluster = Cluster()
+        cluster.known.nodes.removeLast()
+        cluster.silence(3, 4)
+        #expect(cluster.check(removed: [5]).groups.map(\.hasQuorum) == [false, false])
     }
 
     @Test func `a node that misses one round is stale, and down only if its process is gone`() {

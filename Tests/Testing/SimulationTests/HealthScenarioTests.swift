@@ -52,6 +52,29 @@ struct HealthScenarioTests {
         }
     }
 
+    @Test func `the status is degraded for as long as a removed node is a voter`() throws {
+        try Testbed(SimulatedClusterSettings()).run { testbed in
+            let (cluster, loop) = (testbed.cluster, testbed.simulator.loop)
+            let lost = cluster.nodeID(of: testbed[4])
+            cluster.lose(testbed[4])
+            try await loop.sleep(for: .seconds(6))
+            try await cluster.remove(lost, isLost: true, by: cluster.makeOperator())
+
+            let detail = "node \(lost) was removed, and its votes are still being reassigned"
+            var (status, warnings) = (try await testbed.status(), 0)
+            while status.groups.contains(where: { $0.voters.contains(lost.rawValue) }) {
+                if !status.nodes.contains(where: { $0.id == lost.rawValue }) {
+                    try #require(status.problems.flatMap(\.details).contains(detail))
+                    warnings += 1
+                }
+                try await loop.sleep(for: .milliseconds(50))
+                status = try await testbed.status()
+            }
+            #expect(warnings > 0)
+            #expect(!status.problems.flatMap(\.details).contains(detail))
+        }
+    }
+
     @Test func `a store whose free space is all reserved has none to show, and says so`() throws {
         var settings = Self.settings
         (settings.nodeCount, settings.reserveBytes) = (1, settings.diskBytes)
