@@ -1,4 +1,5 @@
 import ChunkStore
+import MetaNode
 import Node
 import Primitives
 import SimulatedAPI
@@ -80,6 +81,20 @@ import Testing
             let reports = try await Self.scrub(testbed)
             #expect(reports.map { $0.status?.badChunks } == [0, 0, 0, 0, 0])
             #expect(try testbed.node(other).janitor?.counters.corrupt.value == 1)
+        }
+    }
+
+    @Test func `a scrub counts a deleted object's copy, which an upload could still reuse`() throws
+    {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.sweep.grace) = (1, .seconds(3_600))
+        try Testbed(seed: 76, settings).run { testbed in
+            let name = try key("one-chunk")
+            try await testbed.retry { await $0.put(name, bytes(200_000), through: testbed[0]) }
+            try await testbed.retry { await $0.delete(name, through: testbed[0]) }
+            try await testbed.simulator.loop.sleep(for: .seconds(61))
+            try Self.corrupt(testbed[0])
+            #expect(try await Self.scrub(testbed).map { $0.status?.badChunks } == [1])
         }
     }
 
