@@ -34,6 +34,8 @@ package enum PlantedBug: UInt32, CaseIterable, Sendable {
     case keepRevokedGrant
     /// Writes ignore other users' locks.
     case ignoreLock
+    /// Followers never time out while they know a leader. It violates only liveness.
+    case waitForSilentLeader
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
     package var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }

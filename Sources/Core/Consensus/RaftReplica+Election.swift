@@ -44,6 +44,9 @@ extension RaftReplica {
 
     /// Handles an election timeout.
     private mutating func timedOut() {
+        if self.leader != nil, PlantedBug.waitForSilentLeader.isPlanted {
+            return self.resetElectionTimer()
+        }
         guard self.canCampaign else { return self.skipCampaign() }
         switch self.candidacy {
         case .eager: self.startPreVote()

@@ -66,7 +66,8 @@ extension PlantedBug {
         case .commitWithoutQuorum, .applyRetryTwice: (["--workload", "objects"], 100)
         case .deleteReferencedChunk: (["--workload", "objects", "--nodes", "1"], 100)
         case .loseRowsInSlotMove: (["--workload", "objects", "--nodes", "1"], 300)
-        case .acknowledgeOneCopy: (["--workload", "objects", "--nodes", "5"], 300)
+        case .acknowledgeOneCopy, .waitForSilentLeader:
+            (["--workload", "objects", "--nodes", "5"], 300)
         }
     }
 }
