@@ -21,7 +21,11 @@ enum ShareOperations {
         let shares = try await self.shares(request)
         let places = await request.drives.find(
             shares.map(\.notice.item), for: subject, deadline: request.deadline)
-        for (share, found) in zip(shares, places) {
+        let (drives, deadline) = (request.drives, request.deadline)
+        let uploaders = await DriveAccess.concurrently(shares) { (share) async throws(DriveError) in
+            try await drives.confirmsUploader(share, for: subject, deadline: deadline)
+        }
+        for (share, (found, isUploader)) in zip(shares, zip(places, uploaders)) {
             let notice = share.notice
             let file: JSONValue
             do throws(DriveError) {
@@ -32,11 +36,8 @@ enum ShareOperations {
                 guard case .refused = error else { throw Refusal(of: error) }
                 // The item was deleted or access was just revoked, unless the user is an uploader,
                 // who sees only its name.
-                let isUploader = try await mappingErrors { () throws(DriveError) in
-                    try await request.drives.confirmsUploader(
-                        share, for: subject, deadline: request.deadline)
-                }
-                guard isUploader else { continue }
+                guard try await mappingErrors({ () throws(DriveError) in try isUploader.get() })
+                else { continue }
                 file = FileDocument.make(notice)
             }
             entries.append(
