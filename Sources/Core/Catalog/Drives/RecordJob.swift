@@ -53,8 +53,9 @@ package struct RecordJob: Command {
             return .limitReached
         }
         var job = self.job
-        // Two updates within one millisecond must get different timestamps.
-        job.updated = max(entry.now, self.known + .milliseconds(1))
+        // Two updates within one millisecond must get different timestamps. The edge's clock must
+        // not count: a job that was updated in the future would never be resumed.
+        job.updated = present.map { max(entry.now, $0.updated + .milliseconds(1)) } ?? entry.now
         try entry.slotRows.set(DriveJobRows.self, key, to: job.encoded)
         return .jobRecorded(at: job.updated)
     }
