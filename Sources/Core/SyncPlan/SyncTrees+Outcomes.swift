@@ -187,6 +187,8 @@ extension SyncTrees {
             (entry.remote, entry.remoteStamp) = (remote, old.remoteStamp)
             entry.isExcluded = old.isExcluded
             entry.mayBeDownloaded = self.isNew
+            // An upload to another name didn't create this item, even if their contents are equal.
+            entry.sent.removeAll { $0.content != nil && $0.place ?? remote.place != remote.place }
         }
         guard old.isFolder else { return }
         for child in self.children(of: oldID, on: .remote) {

@@ -122,6 +122,17 @@ struct SyncTreesTests {
         #expect(self.steps(of: second, in: trees).map(\.operation) == [.createFolder(.remote)])
     }
 
+    @Test func `an unconfirmed upload is not mistaken for a file with another name`() throws {
+        let trees = try self.committedTrees()
+        let id = try #require(trees.entry(at: Place(.root, "g"), on: .local)?.id)
+        trees.update(id) { $0.local = Node(Place(.root, "h"), content: Content(3)) }
+        // Another device creates `h`, with the content that was sent as `g`.
+        #expect(self.apply([self.item(4, in: 1, "h", value: 2)], to: trees))
+        _ = self.steps(of: id, in: trees)
+        trees.didCheckHistory(id, versions: [("v", Content(2).hash)])
+        #expect(self.steps(of: id, in: trees).map(\.operation) == [.download(keepsLocal: true)])
+    }
+
     @Test func `reopening restores everything, and loads only the entries that differ`() throws {
         let (old, new) = try (self.committedTrees(), SyncTrees(self.store))
         let ids = (2...4).map { EntryID(rawValue: $0) }
