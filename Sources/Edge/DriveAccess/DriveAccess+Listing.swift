@@ -40,7 +40,7 @@ extension DriveAccess {
     /// Returns whether a share is upload-only, is still in effect, and its item isn't deleted.
     ///
     /// The list of shares lags behind the grants, so only the drive's group can confirm a share.
-    /// For the other roles, looking up the item does that.
+    /// Other roles need no separate check, because reading the item requires a valid grant.
     package func confirmsUploader(
         _ share: Share, for subject: Subject, deadline: Instant
     ) async throws(DriveError) -> Bool {

@@ -54,7 +54,7 @@ package struct RecordJob: Command {
         }
         var job = self.job
         // Two updates within one millisecond must get different timestamps. The edge's clock must
-        // not count: a job that was updated in the future would never be resumed.
+        // not count: a timestamp in the future would delay the job's recovery until then.
         job.updated = present.map { max(entry.now, $0.updated + .milliseconds(1)) } ?? entry.now
         try entry.slotRows.set(DriveJobRows.self, key, to: job.encoded)
         return .jobRecorded(at: job.updated)
