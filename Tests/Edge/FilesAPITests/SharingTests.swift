@@ -43,6 +43,24 @@ import Testing
         }
     }
 
+    @Test func `hundreds of new shares are listed within a second`() throws {
+        try Self.run { ada, ben, _ in
+            for round in 0..<8 {
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    for path in (0..<32).map({ "ada/\(round)-\($0)" }) {
+                        group.addTask {
+                            try await ada.create(path)
+                            try await ada.grant("viewer", on: ada.id(path), to: "ben")
+                        }
+                    }
+                    try await group.waitForAll()
+                }
+            }
+            try await ada.wait(.seconds(1))
+            expectEqual(try await ben.get("mounts").list("hidden").count, 256)
+        }
+    }
+
     @Test func `a share is mounted only while it is accepted, and is pending if shared again`()
         throws
     {

@@ -15,6 +15,7 @@ struct ShareDelivery: LeaderDuty {
     private var silent: Set<Slot> = []
 
     private static let pause: Duration = .milliseconds(500)
+    private static let busyPause: Duration = .milliseconds(10)
     private static let rowsPerStep = 64
     /// The number of a team's members that are notified at once.
     private static let maxConcurrency = 64
@@ -33,23 +34,25 @@ struct ShareDelivery: LeaderDuty {
         }
         guard let (notices, notifications) = queued else { return nil }
         self.silent = []
-        for notice in notices where !self.silent.contains(notice.recipient.slot) {
-            do throws(ClusterError) {
-                try await self.lead.cluster.deliver(notice, deadline: self.deadline)
-            } catch { self.failed(notice.recipient, error) }
+        let (cluster, deadline) = (self.lead.cluster, self.deadline)
+        let failures = await Self.failures(of: notices) { (notice) throws(ClusterError) in
+            try await cluster.deliver(notice, deadline: deadline)
         }
+        for (notice, error) in failures { self.failed(notice.recipient, error) }
+        // Notices go first, because a revoked share stays listed until its notice arrives.
+        if notices.count == Self.rowsPerStep, failures.isEmpty { return Self.busyPause }
         for notification in notifications where !self.silent.contains(notification.recipient.slot) {
             do throws(ClusterError) {
                 try await self.deliver(notification)
             } catch { self.failed(notification.recipient, error) }
         }
-        return nil
+        return notifications.count == Self.rowsPerStep && self.silent.isEmpty ? Self.busyPause : nil
     }
 
     private var deadline: Instant { self.lead.now + Self.timeout }
 
     private mutating func failed(_ recipient: UserName, _ error: ClusterError) {
-        self.silent.insert(recipient.slot)
+        guard self.silent.insert(recipient.slot).inserted else { return }
         self.lead.logger.warning(
             "cannot deliver a share notice or notification; will retry",
             ["user": "\(recipient)", "reason": "\(error)"])
@@ -65,22 +68,33 @@ struct ShareDelivery: LeaderDuty {
             ?? [notification.recipient]
         for start in stride(from: 0, to: users.count, by: Self.maxConcurrency) {
             let deadline = self.deadline
-            let failure = await withTaskGroup(of: ClusterError?.self) { group in
-                for user in users[start...].prefix(Self.maxConcurrency) {
-                    group.addTask {
-                        do throws(ClusterError) {
-                            let record = RecordNotification(notification, for: user)
-                            _ = try await cluster.submit(record, deadline: deadline)
-                            return nil
-                        } catch { return error }
-                    }
-                }
-                var first: ClusterError?
-                for await failure in group { first = first ?? failure }
-                return first
+            let batch = users[start...].prefix(Self.maxConcurrency)
+            let failures = await Self.failures(of: batch) { (user) throws(ClusterError) in
+                let record = RecordNotification(notification, for: user)
+                _ = try await cluster.submit(record, deadline: deadline)
             }
-            if let failure { throw failure }
+            if let failure = failures.first { throw failure.error }
         }
         _ = try await cluster.submit(ConfirmNotification(notification), deadline: self.deadline)
+    }
+
+    /// Delivers all items concurrently, and returns those that failed.
+    private static func failures<Item: Sendable>(
+        of items: some Sequence<Item>,
+        _ deliver: @escaping @Sendable (Item) async throws(ClusterError) -> Void
+    ) async -> [(item: Item, error: ClusterError)] {
+        await withTaskGroup(of: (Item, ClusterError)?.self) { group in
+            for item in items {
+                group.addTask {
+                    do throws(ClusterError) { try await deliver(item) } catch {
+                        return (item, error)
+                    }
+                    return nil
+                }
+            }
+            var failures: [(item: Item, error: ClusterError)] = []
+            for await case let failure? in group { failures.append(failure) }
+            return failures
+        }
     }
 }
