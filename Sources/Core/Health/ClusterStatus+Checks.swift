@@ -9,7 +9,11 @@ extension ClusterStatus {
     private static let expiryWarningSeconds: UInt64 = 30 * 86_400
 
     func failingChecks(removed: Set<UInt32>) -> [HealthProblem] {
-        HealthCheck.allCases.map { HealthProblem($0, self.details(of: $0, removed)) }
+        // The others no longer answer a removed node, so it would report that they are down.
+        guard !removed.contains(self.node) else {
+            return [HealthProblem(.nodeDown, ["node \(self.node) was removed; stop its process"])]
+        }
+        return HealthCheck.allCases.map { HealthProblem($0, self.details(of: $0, removed)) }
             .filter { !$0.details.isEmpty }
     }
 

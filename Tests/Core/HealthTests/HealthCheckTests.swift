@@ -81,6 +81,14 @@ struct HealthCheckTests {
         #expect(cluster.check(removed: [5]).groups.map(\.hasQuorum) == [false, false])
     }
 
+    @Test func `a removed node that keeps running doesn't report a loss of quorum`() {
+        var cluster = Cluster()
+        cluster.known.nodes.removeFirst()
+        cluster.silence(1, 2, 3, 4, 5)
+        let problem = HealthProblem(.nodeDown, ["node 1 was removed; stop its process"])
+        #expect(cluster.check(removed: [1]).problems == [problem])
+    }
+
     @Test func `a node that misses one round is stale, and down only if its process is gone`() {
         var cluster = Cluster()
         cluster.silence(4, 5)
