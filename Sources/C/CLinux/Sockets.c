@@ -126,6 +126,11 @@ int holdfast_connect(const holdfast_address *address) {
     int descriptor = new_socket(&storage);
     if (descriptor < 0) return failed(descriptor);
     setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+    // A server whose machine has restarted sends nothing until it is probed, and the deadline of a
+    // large upload is hours away. A long poll ends before the first probe is due.
+    setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof one);
+    setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &(int){60}, sizeof(int));
+    setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, &(int){10}, sizeof(int));
     // An interrupted connect continues in the background (connect(2), EINTR).
     if (connect(descriptor, (struct sockaddr *)&storage, address->length) != 0
         && errno != EINPROGRESS && errno != EINTR)

@@ -72,7 +72,9 @@ extension Descriptor {
     }
 
     private func recordFailure(call: String, _ error: Int32, _ peer: SocketAddress) -> StreamError {
-        let failure = StreamError(call: call, errno: error, peer: peer)
+        var failure = StreamError(call: call, errno: error, peer: peer)
+        // The connection has timed out. Callers take `.unreachable` to mean that nothing was sent.
+        if case .unreachable = failure { failure = .reset }
         self.failure = failure
         return failure
     }

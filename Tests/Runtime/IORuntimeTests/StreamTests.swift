@@ -1,3 +1,4 @@
+import Foundation
 import IORuntime
 import Primitives
 import Synchronization
@@ -88,6 +89,25 @@ import Testing
             // The other direction is open still.
             try await server.write([4], by: environment.soon)
             #expect(try await client.read(1, by: environment.soon) == [4])
+        }
+    }
+
+    @Test func `an idle outgoing connection is probed within a minute`() async throws {
+        try await withEnvironment { environment in
+            let loop = environment.loops[0]
+            let listener = try environment.listen(on: loopback, loop: loop)
+            let client = try await environment.connect(
+                to: listener.address, on: loop, deadline: environment.soon)
+            let server = try await listener.accept()
+            defer { for stream in [client, server] { stream.close() } }
+            // Field 2 is the remote address, 3 the state, and 5 the timer's kind and its ticks.
+            let port = String(listener.address.port, radix: 16, uppercase: true)
+            let file = try #require(FileHandle(forReadingAtPath: "/proc/net/tcp"))
+            let table = String(decoding: try file.readToEnd() ?? Data(), as: UTF8.self)
+            let rows: [[Substring]] = table.split(separator: "\n").map { $0.split(separator: " ") }
+            let row = try #require(rows.first { $0[2].hasSuffix(":\(port)") && $0[3] == "01" })
+            #expect(row[5].hasPrefix("02:"))
+            #expect(try #require(Int(row[5].dropFirst(3), radix: 16)) <= 6_000)
         }
     }
 

@@ -172,6 +172,22 @@ struct SimulatedNetworkTests {
         #expect(notes.lines == ["timed out", "connection reset by peer"])
     }
 
+    @Test func `a keepalive probe finds out that an idle connection's server has restarted`() {
+        let world = World()
+        let notes = Notes()
+        let peer = world[1]
+        _ = runWithEchoServer(world, notes) { environment in
+            let stream = try await connect(environment)
+            peer.powerCut()
+            peer.restart()
+            do throws(StreamError) {
+                try await stream.readable(by: environment.after(.seconds(59)))
+            } catch { notes.add("\(error)") }
+            _ = try await stream.readSome(by: environment.after(.seconds(2)))
+        }
+        #expect(notes.lines == ["timed out", "connection reset by peer"])
+    }
+
     @Test func `a partition delays bytes until it heals`() {
         let world = World()
         let notes = Notes()

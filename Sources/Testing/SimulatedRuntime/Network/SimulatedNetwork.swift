@@ -286,6 +286,7 @@ extension SimulatedNetwork {
         self.removeListeners(of: node.environment)
         for connection in self.connections {
             for end in connection.ends where end.process.node === node { end.vanish() }
+            if connection.server.process.node === node { connection.client.scheduleKeepalive() }
         }
     }
 

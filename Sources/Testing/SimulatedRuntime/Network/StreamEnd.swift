@@ -162,6 +162,15 @@ extension StreamEnd {
         self.enter(.vanished)
     }
 
+    /// Sends a TCP keepalive probe after the idle time that `holdfast_connect` sets. Only a peer
+    /// that has lost the connection needs one, so that is the only time that this is called.
+    func scheduleKeepalive() {
+        guard self.state == .open else { return }
+        self.network.simulator.schedule(after: .seconds(60), for: self.process) { [weak self] in
+            if let self, self.state == .open { self.outgoing.send(.bytes([])) }
+        }
+    }
+
     /// Handles a reset from the peer or from the network.
     func resetArrived() {
         guard self.state == .open else { return }
