@@ -29,6 +29,8 @@ package final class SimulatedCluster: Sendable {
     /// The machine on which clients run. It never fails.
     package let clientMachine: SimulatedNode
     package let settings: SimulatedClusterSettings
+    /// How long an upload may be idle before it is aborted.
+    package var uploadTimeout: Duration { self.settings.sweep.uploadTimeout }
     package let credentials: SimulatedCredentials
     private let members: Mutex<[Member]>
     let addedCaches = Mutex<[SimulatedCache]>([])

@@ -24,6 +24,10 @@ final class FileClients: @unchecked Sendable {
 
     var owner: APIUser { self.users[0] }
     var now: Instant { self.cluster.simulator.now }
+    /// The wall clocks of the running nodes.
+    var clocks: [Timestamp] {
+        self.cluster.machines.filter(\.isRunning).map(\.environment.wallClock)
+    }
 
     func signUp() async throws {
         for name in Self.names {

@@ -11,6 +11,8 @@ struct FileRequest {
     var body: [UInt8] = []
     /// See `FolderHistory.Operation.racesSince`.
     var racesSince: Int?
+    /// The earliest time at which the cluster may abort the request's upload as abandoned.
+    var uploadExpiry: Timestamp?
 
     var isWebDAV: Bool { self.target.hasBytePrefix("/dav/") }
 

@@ -110,8 +110,7 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
     }
 
     private func readClocks() {
-        for machine in self.clients.cluster.machines where machine.isRunning {
-            let time = machine.environment.wallClock
+        for time in self.clients.clocks {
             let range = self.clockRange ?? time...time
             self.clockRange = min(range.lowerBound, time)...max(range.upperBound, time)
         }

@@ -2,6 +2,7 @@ import Formats
 import HTTPSyntax
 import Primitives
 import SimulatedRuntime
+import Simulation
 
 /// One user's next move in a `SharedFolder`, through the files API or WebDAV.
 struct FolderUser {
@@ -108,6 +109,7 @@ struct FolderUser {
             "path": .text("\(place)"), "size": .integer(bytes.count), "if_absent": true,
             "chunk_size": .integer(chunkBytes), "signed_urls": false,
         ]
+        let expiry = self.clients.clocks.min().map { $0 + self.clients.cluster.uploadTimeout }
         let opened = await self.user.send(
             "POST", "/v1/uploads", json: plan, through: self.clients.edge())
         guard opened?.isSuccess == true, let id = opened?.json?["id"]?.text else { return }
@@ -120,6 +122,7 @@ struct FolderUser {
         var request = FileRequest(
             .completeUpload(place, FileContent(bytes)), "PUT", "/v1/uploads/\(id)/chunks/1")
         request.body = Array(bytes.prefix(chunkBytes))
+        request.uploadExpiry = expiry
         if await self.send(request) == nil, !self.folder.isRetired { await self.send(request) }
     }
 

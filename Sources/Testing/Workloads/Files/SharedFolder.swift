@@ -72,6 +72,11 @@ final class SharedFolder: @unchecked Sendable {
             self.clients.fail("\(name): \(line): \(response?.status ?? 0) \(response?.text ?? "")")
         }
         if response?.status == 412, self.history.mayHaveRaced(number) { outcome = .failed }
+        if response?.json?["type"]?.text?.hasByteSuffix("/no-such-upload") == true,
+            let expiry = request.uploadExpiry, self.clients.clocks.contains(where: { $0 >= expiry })
+        {
+            outcome = .failed
+        }
         self.history.operations[number].outcome = outcome ?? .failed
         if outcome == .unknown {
             self.unknownCount += 1
