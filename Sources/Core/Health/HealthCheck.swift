@@ -50,7 +50,9 @@ package enum HealthCheck: String, CaseIterable, Codable, Sendable {
         switch self {
         case .noQuorum: "Start or reconnect the nodes that are down. Don't delete their data."
         case .dataLost: "Bring back what is missing. If that is impossible, restore a backup."
-        case .nodeDown: "Start the node. If it is gone, but not the quorum, remove it with --lost."
+        case .nodeDown:
+            "Start the node, unless it was removed. If it is gone, but not the quorum, remove it "
+                + "with --lost."
         case .linkBroken: "Check the network and the firewalls between these nodes."
         case .nearlyFull: "Enlarge the disk, add a node, or delete files and empty the trash."
         case .copiesMissing: "Repair is automatic. It needs enough running stores with free space."

@@ -63,6 +63,11 @@ struct NodeStartup: Sendable {
             try self.security.known.read(from: self.options.identityDirectory, files)
             return (failure, hasLostChunks)
         }
+        guard !self.security.known.removed.contains(self.configuration.node) else {
+            throw .cannotJoin(
+                "node \(self.configuration.node) was removed. To use this machine again, add it as "
+                    + "a new node with `holdfast node add`")
+        }
         if hasLostChunks {
             self.logger.warning("the chunk directory is empty: refilling it from the other nodes")
         }

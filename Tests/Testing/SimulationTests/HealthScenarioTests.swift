@@ -75,6 +75,25 @@ struct HealthScenarioTests {
         }
     }
 
+    @Test func `a node that has recorded its own removal doesn't start again`() throws {
+        try Testbed(SimulatedClusterSettings()).run { testbed in
+            let line = "\(testbed.cluster.nodeID(of: testbed[0])) removed\n"
+            let environment = testbed[0].environment
+            let isWritten = await testbed.cluster.run(on: testbed[0]) {
+                await environment.blocking(.disk) {
+                    (try? environment.files.replace("/identity/nodes", with: Array(line.utf8)))
+                        != nil
+                }
+            }
+            try #require(isWritten == true)
+            testbed[0].crash()
+            testbed.cluster.restart(testbed[0])
+            try await testbed.wait("it refuses") { $0.cluster.startError(on: $0[0]) != nil }
+            let error = try #require(testbed.cluster.startError(on: testbed[0]))
+            #expect(error.description.contains("node 1 was removed"))
+        }
+    }
+
     @Test func `a store whose free space is all reserved has none to show, and says so`() throws {
         var settings = Self.settings
         (settings.nodeCount, settings.reserveBytes) = (1, settings.diskBytes)
