@@ -40,6 +40,10 @@ indirect enum FileAction: Hashable {
     case listTree, listRoot, listTrash, listLocks
     case listVersions(Place)
 
+    var createsLock: Bool {
+        if case .lock = self { true } else if case .lockExisting = self { true } else { false }
+    }
+
     var isRead: Bool {
         switch self {
         case .read, .listTree, .listRoot, .listTrash, .listLocks, .listVersions: true

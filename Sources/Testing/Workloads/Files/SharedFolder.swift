@@ -112,7 +112,7 @@ final class SharedFolder: @unchecked Sendable {
     func check(locksMayExpire: Bool) -> Int {
         var history = self.history
         for (number, operation) in history.operations.enumerated() where locksMayExpire {
-            guard case .lock = operation.action else { continue }
+            guard operation.action.createsLock else { continue }
             history.operations.append(.init(action: .expire(lock: number), call: operation.call))
         }
         if let violation = history.violation() { self.clients.fail("\(self.path): \(violation)") }
