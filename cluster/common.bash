@@ -114,9 +114,12 @@ start_node() {
         --data "$dir/node-$node/data" >>"$dir/node-$node/log" 2>&1 </dev/null \
         3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&- &
     echo "$! $(start_time $! || true)" >"$dir/node-$node/pid"
-    # Wait for the exec: until then the child has this script's command line, and process_of fails.
-    local tries=500
-    while [ $((tries--)) -gt 0 ] && kill -0 $! 2>/dev/null && ! process_of "$node" >/dev/null; do
+    # Wait for the last exec. process_of fails before the first, and for a moment during each.
+    local tries=500 program
+    while [ $((tries--)) -gt 0 ] && kill -0 $! 2>/dev/null; do
+        if process_of "$node" >/dev/null && read -rd '' program 2>/dev/null <"/proc/$!/cmdline"; then
+            [[ $program == setsid || $program == nohup ]] || break
+        fi
         sleep 0.01
     done
 }
