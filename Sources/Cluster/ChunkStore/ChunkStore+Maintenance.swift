@@ -33,8 +33,10 @@ extension ChunkStore {
 
     /// Waits until all possible reclamation and compaction is done.
     package func maintenanceFinished() async {
-        guard self.maintenance.task != nil else { return }
-        await withUnsafeContinuation { self.maintenance.waiters.append($0) }
+        await withUnsafeContinuation { waiter in
+            guard self.maintenance.task != nil else { return waiter.resume() }
+            self.maintenance.waiters.append(waiter)
+        }
     }
 
     func stopMaintenance() async {

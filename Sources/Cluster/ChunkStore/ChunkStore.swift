@@ -244,7 +244,9 @@ package actor ChunkStore {
     package func close() async {
         self.isClosing = true
         await self.stopMaintenance()
-        if self.isCommitting { await withUnsafeContinuation { self.closers.append($0) } }
+        await withUnsafeContinuation { closer in
+            if self.isCommitting { self.closers.append(closer) } else { closer.resume() }
+        }
         let (writer, index, lock) = (self.writer, self.index, self.lock)
         let failure = await self.environment.blocking(.disk) { () -> String? in
             var writer = writer

@@ -328,8 +328,13 @@ actor LoopServer {
 
     /// Returns when the last connection has closed.
     func waitUntilEmpty() async {
-        if self.connections.isEmpty { return }
-        await withUnsafeContinuation { self.waitingForEmpty.append($0) }
+        await withUnsafeContinuation { waiter in
+            if self.connections.isEmpty {
+                waiter.resume()
+            } else {
+                self.waitingForEmpty.append(waiter)
+            }
+        }
     }
 
     private func resumeWaiting() {

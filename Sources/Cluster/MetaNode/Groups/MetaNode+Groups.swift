@@ -88,7 +88,12 @@ extension MetaNode {
         guard !self.isStopped, let driver = self.groups[group], !driver.isHalted else { return nil }
         driver.isHalted = true
         if !driver.isQuiet {
-            let isQuiet = await withUnsafeContinuation { driver.waitsForQuiet = $0 }
+            let isQuiet = await withUnsafeContinuation { waiter in
+                guard !driver.isQuiet, !self.isStopped else {
+                    return waiter.resume(returning: true)
+                }
+                driver.waitsForQuiet = waiter
+            }
             guard isQuiet, !self.isStopped else {
                 driver.isHalted = false
                 return nil
@@ -113,8 +118,8 @@ extension MetaNode {
 
     /// Durably changes a halted group's log metadata. Returns `false` if the node stops first.
     func changeRows(of group: GroupID, _ kind: RowChange.Kind) async -> Bool {
-        guard !self.isStopped else { return false }
-        return await withUnsafeContinuation { done in
+        await withUnsafeContinuation { done in
+            guard !self.isStopped else { return done.resume(returning: false) }
             self.logQueue.rowChanges.append(RowChange(group: group, kind: kind, done: done))
             self.writeIfIdle()
         }

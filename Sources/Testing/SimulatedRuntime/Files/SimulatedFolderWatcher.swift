@@ -35,9 +35,11 @@ final class SimulatedFolderWatcher: FolderWatcher, @unchecked Sendable {
 
     func next() async -> [FolderEvent] {
         await withTaskCancellationHandler {
-            guard self.queue.isEmpty, !self.isClosed else { return }
-            invariant(self.waiter == nil, "only one task waits for a watcher")
-            await withUnsafeContinuation { self.waiter = $0 }
+            await withUnsafeContinuation { waiter in
+                guard self.queue.isEmpty, !self.isClosed else { return waiter.resume() }
+                invariant(self.waiter == nil, "only one task waits for a watcher")
+                self.waiter = waiter
+            }
         } onCancel: {
             self.close()
         }
