@@ -6,6 +6,7 @@
 // and `Accounts` manages users and teams.
 
 import Catalog
+import ClusterClient
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -28,6 +29,8 @@ package final class DriveAccess: Sendable {
     /// The process-wide instance, if this one belongs to a request.
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
+    /// The time at which reads judge locks. It is the cluster's, since commands use that too.
+    package var lockTime: Timestamp { self.objects.metadata.cluster.clock.time }
 
     package init(
         _ objects: ObjectAccess, registry: MetricsRegistry = MetricsRegistry(),
@@ -213,7 +216,7 @@ package final class DriveAccess: Sendable {
         var query = UploadPreflightQuery(
             for: upload.stated.sizeBytes ?? 0, at: upload.path, in: upload.drive, by: upload.subject
         )
-        query.now = self.environment.wallClock
+        query.now = self.lockTime
         query.precondition = upload.precondition
         query.createsParents = upload.createsParents
         if let refusal = try await self.query(query, deadline: deadline).refusal {

@@ -20,6 +20,16 @@ import Testing
         }
     }
 
+    @Test func `an edge whose clock is hours ahead still lists a lock`() throws {
+        try DAVClient.run(.plain) { dora, _ in
+            try await dora.create("doc")
+            _ = try await dora.lock("doc")
+            let id = try await dora.id(of: "doc")
+            dora.api.testbed[1].jumpWallClock(by: .seconds(7_200))
+            expectEqual(try await dora.at(1).api.get("files/\(id)/locks").list("locks").count, 1)
+        }
+    }
+
     @Test(arguments: ["top", "top/shared"])
     func `a lock on a shared folder or above it blocks the recipient`(locked: String) throws {
         try DAVClient.run(.plain) { dora, carl in
