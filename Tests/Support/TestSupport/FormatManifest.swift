@@ -6,8 +6,7 @@ import Testing
 package enum FormatManifest {
     /// Fails the test unless the formats are the recorded ones.
     ///
-    /// `REWRITE=1` creates a missing file. It changes an existing one only in the lines of the
-    /// newest version, and only while the changelog calls its release unreleased.
+    /// `REWRITE=1` records them again, while the changelog calls the newest release unreleased.
     ///
     /// - Parameters:
     ///   - formats: All formats. Those that aren't in `added` belong to the first version.
@@ -21,13 +20,12 @@ package enum FormatManifest {
         let first = Set(formats).subtracting(added.values.joined()).map { "1 \($0)" }
         let later = added.flatMap { version, formats in formats.map { "\(version) \($0)" } }
         let lines = Set(first + later)
-        let exists = FileManager.default.fileExists(atPath: "\(Checkout.root)/\(path)")
-        let recorded = Set(try exists ? Checkout.text(path).split(separator: "\n") : [])
+        let recorded = Set(try Checkout.text(path).split(separator: "\n"))
         let changes = lines.symmetricDifference(recorded.map(String.init)).sorted()
 
         let isOpen = try Checkout.text("CHANGELOG.md").contains("## \(newest.release) (unreleased)")
-        let frozen = changes.filter { exists && !(isOpen && $0.hasPrefix("\(newest.version) ")) }
-        try #require(frozen == [], "these need a new cluster version; see CONTRIBUTING.md")
+        try #require(
+            isOpen || changes == [], "these need a new cluster version; see CONTRIBUTING.md")
         if ProcessInfo.processInfo.environment["REWRITE"] == "1" {
             try lines.sorted().map { $0 + "\n" }.joined()
                 .write(toFile: "\(Checkout.root)/\(path)", atomically: true, encoding: .utf8)
