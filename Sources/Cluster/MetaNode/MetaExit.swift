@@ -19,13 +19,6 @@ struct MetaExit: Sendable {
     /// Returns the exit for proof that a group's log is inconsistent.
     static func inconsistent(_ error: ReplicaError, in group: GroupID) -> Self {
         switch error {
-        case .entriesLost:
-            // Term and vote are written with every change to the log. If a leader relies on an
-            // acknowledgement that neither reflects, the whole store was rolled back, as by a
-            // truncated write-ahead log.
-            Self(
-                status: MetaSettings.rolledBackStatus,
-                reason: "group \(group): \(error); the Raft log was rolled back")
         case .commitContradicted, .secondLeader:
             // The log itself looks intact, so after a restart this node would vote and drop
             // acknowledged entries. Leave everything as it is until an operator has found out which

@@ -61,8 +61,7 @@ package struct MetaSettings: Sendable {
     package static let diskFullStatus: Int32 = 72
     /// The exit status for damaged metadata.
     package static let damagedStatus: Int32 = 71
-    /// The exit status when `raft/` was rolled back or committed histories conflict. The node may
-    /// have forgotten a vote, so it must not be restarted.
+    /// The exit status when committed histories conflict. The node must not be restarted.
     package static let rolledBackStatus: Int32 = 73
 
     package init(

@@ -186,8 +186,6 @@ package enum ReplicaError: Hashable, Sendable {
     case commitContradicted(at: LogPosition, by: NodeID, commit: LogIndex)
     /// Another replica claims to be the leader of this leader's term.
     case secondLeader(NodeID, term: Term)
-    /// A leader relies on entries that are missing from the local log.
-    case entriesLost(leader: NodeID, commit: LogIndex, last: LogPosition)
     /// The entries in a message are not consecutive or have a wrong chain hash.
     case malformedEntries(from: NodeID, after: LogPosition)
     /// The entries in local storage are not consecutive or have a wrong chain hash.
@@ -214,8 +212,6 @@ extension ReplicaError: CustomStringConvertible {
             "node \(leader) sent entry \(position), which conflicts with commit index \(commit)"
         case .secondLeader(let node, let term):
             "node \(node) also claims to be the leader of term \(term)"
-        case .entriesLost(let leader, let commit, let last):
-            "leader \(leader) expects entries through index \(commit), but the log ends at \(last)"
         case .malformedEntries(let node, let position):
             "node \(node) sent invalid entries after \(position)"
         case .damagedStorage(let position): "the stored entries after \(position) are corrupt"

@@ -7,6 +7,8 @@ package enum RaftInput: Sendable {
     /// Makes a leader send its heartbeats now, so that the node can coalesce those of all its
     /// groups. Ignored if it already sent them on the last tick.
     case heartbeatDue
+    /// The first input of a new process, whose disk may have been restored from a snapshot.
+    case started
     /// Sets whether this replica campaigns. A leader keeps leading until it transfers leadership.
     case candidacy(Candidacy)
     /// A message from another replica of the group. The transport has authenticated the sender.

@@ -35,6 +35,7 @@ package struct RaftMessage: Hashable, Sendable {
         /// There is no response: once the follower has a snapshot, from any source, it accepts the
         /// next append.
         case snapshotOffer(SnapshotOffer)
+        case logSummary(LogSummary)
     }
 
     /// Whether this is a heartbeat or its response. These are coalesced across all groups that two
@@ -44,9 +45,22 @@ package struct RaftMessage: Hashable, Sendable {
         case .heartbeat, .heartbeatResponse: true
         case .preVoteRequest, .preVoteResponse, .voteRequest, .voteResponse, .append,
             .appendAccepted,
-            .appendRejected, .timeoutNow, .newerTerm, .snapshotOffer:
+            .appendRejected, .timeoutNow, .newerTerm, .snapshotOffer, .logSummary:
             false
         }
+    }
+}
+
+/// How far the sender's log reaches. A starting replica exchanges these with the voters.
+package struct LogSummary: Hashable, Sendable {
+    package let committed: LogPosition
+    package let last: LogPosition
+    package let wantsReply: Bool
+
+    package init(committed: LogPosition, last: LogPosition, wantsReply: Bool) {
+        self.committed = committed
+        self.last = last
+        self.wantsReply = wantsReply
     }
 }
 

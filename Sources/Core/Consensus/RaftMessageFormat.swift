@@ -22,6 +22,7 @@ extension RaftMessage: WireMessage {
         case timeoutNow = 10
         case newerTerm = 11
         case snapshotOffer = 12
+        case logSummary = 13
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -62,6 +63,10 @@ extension RaftMessage: WireMessage {
             writer.write(offer.snapshot.rawValue)
             writer.write(offer.anchor.position)
             writer.write(offer.anchor.chain)
+        case .logSummary(let summary):
+            writer.write(summary.committed)
+            writer.write(summary.last)
+            writer.write(summary.wantsReply)
         case .timeoutNow, .newerTerm:
             break
         }
@@ -81,6 +86,7 @@ extension RaftMessage: WireMessage {
         case .timeoutNow: .timeoutNow
         case .newerTerm: .newerTerm
         case .snapshotOffer: .snapshotOffer
+        case .logSummary: .logSummary
         }
     }
 
@@ -123,6 +129,11 @@ extension RaftMessage: WireMessage {
                     mayTakeOver: try reader.readBool(field: "may take over")))
         case .timeoutNow: .timeoutNow
         case .newerTerm: .newerTerm
+        case .logSummary:
+            .logSummary(
+                LogSummary(
+                    committed: try reader.readPosition(), last: try reader.readPosition(),
+                    wantsReply: try reader.readBool(field: "wants reply")))
         case .snapshotOffer:
             .snapshotOffer(
                 SnapshotOffer(

@@ -15,6 +15,7 @@ extension RaftReplica {
     }
 
     mutating func tick() {
+        self.tickSurvey()
         self.electionTimer.elapsedTicks += 1
         switch self.role {
         case .follower, .preCandidate, .candidate:
@@ -193,6 +194,7 @@ extension RaftReplica {
 
     /// Handles the exit of `node`'s process.
     mutating func forgetLeader(_ node: NodeID) {
+        self.survey.ends[node] = nil
         guard self.role == .follower, self.leader == node else { return }
         self.leader = nil
         self.electionTimer.fastTimeoutsLeft = Self.fastAttempts
@@ -280,7 +282,8 @@ extension RaftReplica {
     /// may be newer. Otherwise a learner that doesn't know of its promotion yet would withhold a
     /// needed vote.
     mutating func handleVoteRequest(_ request: VoteRequest, from candidate: NodeID) {
-        let canVote = self.vote == candidate || (self.vote == nil && self.leader == nil)
+        let isFree = self.vote == nil && self.leader == nil && self.term > self.survey.term
+        let canVote = self.vote == candidate || isFree
         guard canVote || PlantedBug.voteTwice.isPlanted, self.isUpToDate(request) else {
             self.send(.voteResponse(VoteResponse(granted: false)), to: candidate)
             return

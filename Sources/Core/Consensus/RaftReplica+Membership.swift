@@ -34,9 +34,9 @@ extension RaftReplica {
     /// acknowledged, have a valid state machine, and have applied the latest configuration that it
     /// knows to be committed (rule 3).
     var canCampaign: Bool {
-        guard self.quorum.contains(self.node), !self.isRecovering, self.hasState else {
-            return false
-        }
+        guard self.quorum.contains(self.node), !self.isRecovering, self.hasState,
+            !self.awaitsSurvey, self.log.last.position >= self.minCandidatePosition
+        else { return false }
         guard let next = self.log.configurations.first else { return true }
         return next.index > self.commit
     }

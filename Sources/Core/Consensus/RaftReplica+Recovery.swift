@@ -48,10 +48,17 @@ extension RaftReplica {
     /// Whether the log is missing entries that this replica once had.
     package var isRecovering: Bool { self.recoveryTarget != nil }
 
-    /// The position that a candidate's log must reach to get this replica's vote: the end of the
-    /// log or the recovery target, whichever is greater.
+    /// Whether a leader may rely on entries that the log no longer has.
+    var mayHaveLostEntries: Bool {
+        self.isRecovering || self.log.last.position < self.survey.committed
+    }
+
+    var committedPosition: LogPosition { self.log.anchor(at: self.commit)?.position ?? .zero }
+
+    /// The position that a candidate's log must reach to get this replica's vote.
     var minCandidatePosition: LogPosition {
-        max(self.log.last.position, self.recoveryTarget ?? .zero)
+        let own = max(self.log.last.position, self.recoveryTarget ?? .zero)
+        return max(own, self.survey.committed, self.survey.ends.values.max() ?? .zero)
     }
 
     mutating func endRecoveryIfComplete() {
@@ -61,12 +68,14 @@ extension RaftReplica {
         self.recoveryTarget = nil
     }
 
-    /// Tells the leader that this replica has lost entries on which it relies.
+    /// Tells the leader that this replica has lost entries on which it relies. If storage didn't
+    /// know that, it was restored from a snapshot, and the recovery starts now.
     mutating func rejectForLostEntries(after commit: LogIndex, from leader: NodeID) {
+        if !self.isRecovering { self.recoveryTarget = LogPosition(term: self.term, index: commit) }
         self.send(
             .appendRejected(
                 AppendRejected(
-                    previous: commit, hint: self.log.last.position, hasLostEntries: true)),
+                    previous: commit, hint: self.committedPosition, hasLostEntries: true)),
             to: leader)
     }
 }

@@ -211,16 +211,16 @@ extension RaftReplica {
 
     mutating func follow(_ heartbeat: Heartbeat, from leader: NodeID) {
         guard self.follow(leader) else { return }
-        if heartbeat.commit > self.log.last.index, self.isRecovering {
+        let own = self.log.anchor(at: heartbeat.commit)
+        let isInDoubt = heartbeat.commit > self.commit && self.mayHaveLostEntries
+        if heartbeat.commit > self.log.last.index {
             self.rejectForLostEntries(after: heartbeat.commit, from: leader)
-        } else if heartbeat.commit > self.log.last.index {
-            self.report(
-                .entriesLost(
-                    leader: leader, commit: heartbeat.commit, last: self.log.last.position))
-            return
-        } else if let chain = heartbeat.chain, let own = self.log.anchor(at: heartbeat.commit),
-            own.chain != chain
-        {
+        } else if isInDoubt, own?.chain != heartbeat.chain {
+            // A restored log can have entries again that this leader has replaced.
+            if heartbeat.chain != nil {
+                self.rejectForLostEntries(after: heartbeat.commit, from: leader)
+            }
+        } else if let chain = heartbeat.chain, let own, own.chain != chain {
             // The leader knows that this replica has the entry, so a mismatch means that one of the
             // logs is corrupt.
             self.report(
@@ -273,7 +273,7 @@ extension RaftReplica {
             .appendRejected(
                 AppendRejected(
                     previous: append.previous.index, hint: hint,
-                    hasLostEntries: self.isRecovering)),
+                    hasLostEntries: self.mayHaveLostEntries)),
             to: leader)
     }
 

@@ -74,6 +74,8 @@ package struct RaftReplica: Sendable {
 
     var electionTimer = ElectionTimer()
     var candidacy = Candidacy.eager
+    /// The caller passes it on to the replica that replaces this one after a snapshot.
+    package var survey = StartupSurvey()
     var generator: SeededGenerator
 
     /// The responses in the current pre-vote or election.
@@ -125,6 +127,7 @@ package struct RaftReplica: Sendable {
     /// Handles one input.
     package mutating func step(_ input: RaftInput) {
         switch input {
+        case .started: self.startSurvey()
         case .tick: self.tick()
         case .heartbeatDue: self.heartbeatDue()
         case .candidacy(let candidacy): self.setCandidacy(candidacy)
@@ -170,7 +173,7 @@ package struct RaftReplica: Sendable {
     /// exceptions). The sender may be unknown here, because other replicas may have applied a newer
     /// configuration.
     private mutating func receive(_ message: RaftMessage) {
-        guard message.from != self.node else { return }
+        guard message.from != self.node, self.surveyAdmits(message) else { return }
         if message.term > self.term {
             guard self.adoptTerm(of: message) else { return }
         } else if message.term < self.term {
@@ -192,7 +195,7 @@ package struct RaftReplica: Sendable {
         case .append, .heartbeat, .snapshotOffer:
             self.becomeFollower(in: message.term, of: message.from)
         case .preVoteResponse, .voteResponse, .appendAccepted, .appendRejected, .heartbeatResponse,
-            .timeoutNow, .newerTerm:
+            .timeoutNow, .newerTerm, .logSummary:
             self.becomeFollower(in: message.term, of: nil)
         }
         return true
@@ -202,7 +205,7 @@ package struct RaftReplica: Sendable {
     /// the current term, since with PreVote they have no other way to learn it.
     private mutating func acceptsOlderTerm(_ message: RaftMessage) -> Bool {
         switch message.body {
-        case .preVoteRequest, .preVoteResponse:
+        case .preVoteRequest, .preVoteResponse, .logSummary:
             return true
         case .append, .heartbeat, .voteRequest, .snapshotOffer:
             self.send(.newerTerm, to: message.from)
@@ -227,6 +230,7 @@ package struct RaftReplica: Sendable {
         case .heartbeatResponse(let response): self.handleHeartbeatResponse(response, by: from)
         case .timeoutNow: self.handleTimeoutNow(from: from)
         case .newerTerm: break
+        case .logSummary(let summary): self.handle(summary, of: message)
         case .snapshotOffer(let offer): self.follow(offer, from: from)
         }
     }

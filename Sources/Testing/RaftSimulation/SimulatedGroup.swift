@@ -176,6 +176,8 @@ package struct SimulatedGroup {
         guard !self.nodes[at].isUp else { return }
         if self.damage != .none { self.damage(at) }
         self.nodes[at].restart()
+        // The survey slows elections down, so most replicas skip it. Their disks never go back.
+        if at == 0 { self.nodes[at].replica.step(.started) }
         self.commits[at] = .zero
     }
 
@@ -383,7 +385,7 @@ package struct SimulatedGroup {
                 isLater || isNow
             case .preVoteRequest, .preVoteResponse, .appendRejected, .heartbeatResponse,
                 .timeoutNow,
-                .newerTerm, .snapshotOffer:
+                .newerTerm, .snapshotOffer, .logSummary:
                 true
             }
         if !holds { throw .sentBeforePersisted(self.nodes[at].id, "\(message)") }

@@ -30,6 +30,9 @@ enum Describe {
                 + (answer.readPosition > 0 ? " read=\(answer.readPosition)" : "")
                 + (answer.mayTakeOver ? "" : " no-transfer")
         case .timeoutNow: "timeout-now term=\(message.term)"
+        case .logSummary(let summary):
+            "log\(summary.wantsReply ? "?" : "") term=\(message.term) "
+                + "committed=\(summary.committed) last=\(summary.last)"
         case .newerTerm: "newer-term term=\(message.term)"
         case .snapshotOffer(let offer): "offer term=\(message.term) state=\(offer.anchor)"
         }

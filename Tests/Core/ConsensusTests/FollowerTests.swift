@@ -223,16 +223,18 @@ struct FollowerTests {
         #expect(bench.replica.status.last.index == LogIndex(2))
     }
 
-    @Test func `a heartbeat that relies on lost entries is an error`() {
-        var bench = Bench(term: 2, entryTerms: [1])
-        bench.receive(
-            .heartbeat(Heartbeat(commit: LogIndex(5), readPosition: 0)), from: 2, term: 2)
-        #expect(
-            bench.replica.drain().errors == [
-                .entriesLost(
-                    leader: NodeID(2), commit: LogIndex(5),
-                    last: LogPosition(term: Term(1), index: LogIndex(1)))
-            ])
+    @Test(arguments: [(UInt64(5), false), (6, true)])
+    func `a starting replica grants no vote that it may have forgotten`(
+        term: UInt64, isGranted: Bool
+    ) {
+        var bench = Bench(term: 2)
+        bench.replica.step(.started)
+        let summary = LogSummary(committed: .zero, last: .zero, wantsReply: false)
+        for voter: UInt32 in [2, 3] { bench.receive(.logSummary(summary), from: voter, term: 5) }
+        bench.settle()
+        let request = VoteRequest(last: .zero, isTransfer: false)
+        bench.receive(.voteRequest(request), from: 3, term: term)
+        #expect(bench.settle().allMessages == [.voteResponse(VoteResponse(granted: isGranted))])
     }
 
     @Test func `a snapshot is installed only if it is ahead of the log`() {

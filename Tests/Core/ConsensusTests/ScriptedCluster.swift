@@ -16,6 +16,7 @@ final class ScriptedCluster {
     private var heldDisks: Set<NodeID> = []
     private var heldStates: Set<NodeID> = []
     private var heldLoads: [(node: NodeID, request: LoadRequest)] = []
+    private var saved: [NodeID: TestNode] = [:]
     private var nextTicket: UInt64 = 1
     private(set) var trace: [String] = []
     private var isQuiet = false
@@ -169,6 +170,24 @@ final class ScriptedCluster {
         case "members":
             if let at = self.index(of: id) {
                 self.note(id, "members \(self.nodes[at].replica.members)")
+            }
+        default: try self.runOnMachine(verb, id, line: line)
+        }
+    }
+
+    /// `save 1` takes a snapshot of a machine, `restore-disk 1` and `restore-memory 1` return to it,
+    /// and `boot 1` starts a new process.
+    private func runOnMachine(_ verb: String, _ id: NodeID, line: String) throws(SyntaxError) {
+        let saved = self.saved[id]
+        switch verb {
+        case "save": self.saved[id] = self.nodes.first { $0.id == id }
+        case "restore-memory": self.update(id) { $0 = saved ?? $0 }
+        case "restore-disk", "boot":
+            self.update(id) { node in
+                node.crash()
+                if verb != "boot", let saved { node.disk = saved.disk }
+                node.restart()
+                node.replica.step(.started)
             }
         default: throw SyntaxError(line: line)
         }

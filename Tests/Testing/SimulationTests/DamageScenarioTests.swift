@@ -227,10 +227,9 @@ struct DamageScenarioTests {
     }
 
     /// This happens if the end of a log file is lost, which on disk looks like an unsynced write.
-    @Test func `a node whose log was rolled back is detected, and refuses to start`() {
+    @Test func `a node whose log was rolled back recovers, or refuses to start`() {
         do {
             try Testbed(seed: 33).run { testbed in
-                testbed.simulator.allowsTermination = true
                 let load = Load(testbed)
                 try await load.awaitWrites(by: 10)
                 // A new leader wouldn't know what the followers had acknowledged, so let this one
@@ -245,19 +244,9 @@ struct DamageScenarioTests {
                 // Either the leader detects it, or the node itself if its state is ahead of its
                 // log.
                 try await testbed.wait("the rollback is detected") { _ in
-                    machine.terminations.count == 1
-                        || testbed.cluster.startError(on: machine) != nil
-                }
-                if !machine.terminations.isEmpty {
-                    #expect(machine.terminations.map(\.status) == [MetaSettings.rolledBackStatus])
-                    testbed.cluster.restart(machine)
-                }
-                try await testbed.wait("the start is refused") {
-                    $0.cluster.startError(on: machine) != nil
-                }
-                guard case .damaged? = testbed.cluster.startError(on: machine) else {
-                    Issue.record("\(testbed.cluster.startError(on: machine) as Any)")
-                    return
+                    if case .damaged? = testbed.cluster.startError(on: machine) { return true }
+                    return testbed.cluster.node(on: machine)?.meta?.counters.logsRecovered.value
+                        ?? 0 > 0
                 }
                 try await testbed.expect(try await load.end())
             }

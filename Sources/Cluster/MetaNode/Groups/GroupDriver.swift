@@ -79,6 +79,7 @@ final class GroupDriver {
                 opened.members, settings, environment),
             metadata: opened.metadata, applied: opened.applied, now: environment.now)
         self.logSizes = opened.logSizes
+        self.replica.step(.started)
         if opened.metadata.isStateRejected { self.replica.loseState() }
         self.beginAudit(digest: opened.position.digest)
         self.logClock.observe(opened.position.time, at: environment.now)

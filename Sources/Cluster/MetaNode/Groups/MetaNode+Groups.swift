@@ -171,7 +171,7 @@ extension RaftInput {
         switch self {
         case .persisted, .applied, .loaded, .truncated: true
         case .tick, .heartbeatDue, .candidacy, .message, .propose, .changeConfiguration, .readIndex,
-            .forgetLeader, .unreachable, .transferLeadership, .campaign, .offerSnapshot:
+            .forgetLeader, .unreachable, .transferLeadership, .campaign, .offerSnapshot, .started:
             false
         }
     }

@@ -96,7 +96,11 @@ extension MetaNode {
         guard isRecovering != driver.wasRecovering else { return }
         driver.wasRecovering = isRecovering
         self.countRecovering()
-        guard !isRecovering else { return }
+        guard !isRecovering else {
+            return self.logger.warning(
+                "the Raft log has lost entries, as after restoring a snapshot; recovering them",
+                ["group": driver.group])
+        }
         self.counters.logsRecovered.add()
         self.logger.info(
             "Raft log recovered",

@@ -25,10 +25,8 @@ import Primitives
 /// looks like a crash before them. The state reveals it only if it was flushed later, so up to
 /// `MetaLogSettings.flushBytes` plus the unapplied entries are at risk. A local witness would need
 /// a second sync per write, on the very device in doubt; an unsynced one would not survive a power
-/// failure. So the leader is the witness: its first heartbeat refers to the entries that this
-/// replica acknowledged (`ReplicaError.entriesLost`). Until then those entries have one copy fewer,
-/// and this replica may vote for a candidate that lacks them. A leader of a later term notices
-/// nothing and simply resends them.
+/// failure. So the other voters are the witnesses (`RaftReplica+Survey`), as they are for a disk
+/// that was restored from a snapshot.
 package enum ReplicaFinding: Equatable, Sendable {
     case new
     case intact
