@@ -12,6 +12,7 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="no_quorum"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="data_lost"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="node_down"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="node_cloned"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="link_broken"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="nearly_full"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="copies_missing"}', values: 0 1x40}
@@ -45,6 +46,14 @@ tests:
             exp_annotations:
               summary: A node is down
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#node_down
+      - {alertname: HoldfastNodeCloned, eval_time: 1m30s}
+      - alertname: HoldfastNodeCloned
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A node is running twice
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#node_cloned
       - {alertname: HoldfastLinkBroken, eval_time: 2m30s}
       - alertname: HoldfastLinkBroken
         eval_time: 3m

@@ -28,6 +28,14 @@ groups:
           summary: A node is down
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#node_down
 
+      - alert: HoldfastNodeCloned
+        expr: max by (job) (holdfast_health_check{check="node_cloned"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A node is running twice
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#node_cloned
+
       - alert: HoldfastLinkBroken
         expr: max by (job) (holdfast_health_check{check="link_broken"}) == 1
         for: 2m

@@ -3,6 +3,7 @@ import ChunkStore
 import ClusterClient
 import IORuntime
 import Primitives
+import Synchronization
 import Telemetry
 
 /// The holdings check, which finds chunks that this store should have but has lost.
@@ -16,21 +17,26 @@ extension Janitor {
     /// Whether the groups have been told of every chunk that was missing at the start.
     package var hasCheckedHoldings: Bool { self.counters.holdingsChecks.value > 0 }
 
+    /// Starts a check within a second, or after the running one.
+    package func checkHoldingsSoon() { self.isHoldingsCheckDue.store(true, ordering: .relaxed) }
+
     func checkHoldings(_ jitter: SeededGenerator) async {
         var jitter = jitter
-        var pause = Self.spread(self.settings.firstHoldingsCheck, &jitter)
+        var due = self.loop.now + Self.spread(self.settings.firstHoldingsCheck, &jitter)
         while true {
-            do { try await self.loop.sleep(for: pause) } catch { return }
+            do { try await self.loop.sleep(for: .seconds(1)) } catch { return }
             guard self.cluster.incarnation != nil else { continue }
+            let isRequested = self.isHoldingsCheckDue.exchange(false, ordering: .relaxed)
+            guard isRequested || self.loop.now >= due else { continue }
             var isComplete = true
             for group in self.cluster.dataGroups {
                 guard let hasAnswered = await self.checkHoldings(in: group) else { return }
                 isComplete = isComplete && hasAnswered
             }
             if isComplete { self.counters.holdingsChecks.add() }
-            pause = Self.spread(
-                isComplete ? self.settings.holdingsCheckPeriod : self.settings.firstHoldingsCheck,
-                &jitter)
+            let pause =
+                isComplete ? self.settings.holdingsCheckPeriod : self.settings.firstHoldingsCheck
+            due = self.loop.now + Self.spread(pause, &jitter)
         }
     }
 

@@ -33,6 +33,7 @@ package final class Janitor: Sendable {
     package let counters: JanitorCounters
     let logger: Logger
     let scrubs = Mutex(ScrubStatus())
+    let isHoldingsCheckDue = Atomic(false)
     private let loops = Mutex<[SpawnedTask]>([])
 
     var node: NodeID { self.cluster.node }

@@ -24,6 +24,7 @@ extension ClusterStatus {
         case .nodeDown:
             self.nodes.filter { $0.state == .down || $0.state == .joining }
                 .map { "node \($0.id) is \($0.state == .down ? "down" : "still joining")" }
+        case .nodeCloned: Set(self.reports.flatMap(\.clones)).sorted()
         case .linkBroken: self.brokenLinks
         case .nearlyFull: self.onEachNode(Self.fullDisks)
         case .copiesMissing:

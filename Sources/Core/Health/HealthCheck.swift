@@ -10,6 +10,7 @@ package enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case noQuorum = "no_quorum"
     case dataLost = "data_lost"
     case nodeDown = "node_down"
+    case nodeCloned = "node_cloned"
     case linkBroken = "link_broken"
     case nearlyFull = "nearly_full"
     case copiesMissing = "copies_missing"
@@ -34,6 +35,7 @@ package enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .noQuorum: "The cluster has no quorum"
         case .dataLost: "Some data is unreadable"
         case .nodeDown: "A node is down"
+        case .nodeCloned: "A node is running twice"
         case .linkBroken: "A link between nodes is broken"
         case .nearlyFull: "A disk is nearly full"
         case .copiesMissing: "Some copies are missing"
@@ -53,6 +55,7 @@ package enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .nodeDown:
             "Start the node, unless it was removed. If it is gone, but not the quorum, remove it "
                 + "with --lost."
+        case .nodeCloned: "Stop the copy. To use its machine, erase it and add it as a new node."
         case .linkBroken: "Check the network and the firewalls between these nodes."
         case .nearlyFull: "Enlarge the disk, add a node, or delete files and empty the trash."
         case .copiesMissing: "Repair is automatic. It needs enough running stores with free space."

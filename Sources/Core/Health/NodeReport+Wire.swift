@@ -16,6 +16,7 @@ extension NodeReport: WireMessage {
         writer.write(self.isBackupFailing)
         writer.write(self.lacksMasterKey)
         writer.write(self.hasLostChunks)
+        writer.writeArray(self.clones) { $0.writeString($1) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -32,6 +33,13 @@ extension NodeReport: WireMessage {
         self.isBackupFailing = try reader.readBool()
         self.lacksMasterKey = try reader.readBool()
         self.hasLostChunks = try reader.readBool()
+        self.clones = try reader.readTexts()
+    }
+
+    /// Reduces text that a peer has chosen to what a report may contain.
+    package static func text(_ text: String) -> String {
+        let bytes = text.utf8.filter { (0x20..<0x7f).contains($0) }
+        return String(decoding: bytes.prefix(ByteReader.maxTextBytes), as: UTF8.self)
     }
 }
 
@@ -170,7 +178,7 @@ extension NodeReport.Certificate: WireMessage {
 
 extension ByteReader {
     private static let maxElements = 4_096
-    private static let maxTextBytes = 128
+    fileprivate static let maxTextBytes = 256
 
     /// Reads text that is safe to show on a terminal.
     fileprivate mutating func readText() throws(FormatError) -> String {

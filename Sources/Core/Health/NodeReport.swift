@@ -21,6 +21,8 @@ package struct NodeReport: Codable, Equatable, Sendable {
     package var lacksMasterKey = false
     /// Whether the store has lost its chunks, and the groups haven't counted them as missing yet.
     package var hasLostChunks = false
+    /// A description of each peer of which two processes are running.
+    package var clones: [String] = []
 
     package init(node: UInt32, version: String, ready: Bool) {
         self.node = node

@@ -56,7 +56,13 @@ final class MemberStatus: AdminSource {
         }
         loop.spawn {
             var log = HealthLog(self.startup.logger.component("health"), start: loop.now)
+            var lastHoldingsCheck: Instant?
             while await self.pause() {
+                // A store that was restored with its memory shows no other sign of it.
+                if let since = self.peers.connectedSince, since >= lastHoldingsCheck ?? since {
+                    lastHoldingsCheck = loop.now
+                    self.janitor?.checkHoldingsSoon()
+                }
                 let status = await HealthMonitor(self.cluster).check()
                 if !self.isStopping.load(ordering: .relaxed) {
                     log.note(status.problems, at: loop.now)
@@ -109,6 +115,10 @@ final class MemberStatus: AdminSource {
             NodeReport.Link(
                 node: node.rawValue,
                 state: !isReachable ? .down : lossy.contains(node) ? .lossy : .up)
+        }
+        report.clones = self.peers.clones.map {
+            NodeReport.text(
+                "node \($0.node) runs at \($0.accepted), and is refused at \($0.refused)")
         }
         report.isBackupFailing = self.isBackupFailing.load(ordering: .relaxed)
         report.hasLostChunks = self.isRefilling.load(ordering: .relaxed)

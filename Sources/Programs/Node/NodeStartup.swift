@@ -112,7 +112,7 @@ struct NodeStartup: Sendable {
                 node: self.configuration.node, cluster: self.configuration.cluster,
                 security: self.security.peers, address: self.configuration.address),
             responder: router, limits: self.options.peers, metrics: metrics, log: self.logger,
-            events: { router.peerChanged($0) })
+            events: { router.peerChanged($0) }, progress: { router.progress(of: $0) })
         peers.revoke(self.security.known.removed)
         return peers
     }

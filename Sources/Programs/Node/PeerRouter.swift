@@ -109,6 +109,13 @@ final class PeerRouter: PeerResponder {
             caller.node, roles: self.known.roles(of: caller.node, besides: self.configuration))
     }
 
+    /// Returns the sum of a node's commit indexes in the last round of health checks, or 0.
+    func progress(of node: NodeID) -> UInt64 {
+        let status = self.roles.withLock { $0.cluster }.flatMap { HealthMonitor($0).latest }
+        let member = status?.nodes.first { $0.id == node.rawValue && $0.staleSeconds == nil }
+        return member?.report?.groups.reduce(0) { $0 &+ $1.commit } ?? 0
+    }
+
     func peerChanged(_ event: PeerEvent) {
         let roles = self.roles.withLock { $0 }
         roles.cluster?.peerChanged(event)

@@ -5,7 +5,7 @@ import Wire
 /// The first message in each direction. Its claims are checked against the certificate.
 ///
 /// version UInt16 · lane UInt8 · sender UInt32 · addressee UInt32 · cluster 16 bytes ·
-/// the sender's address in UTF-8, which may be empty
+/// and if the sender listens: ID UInt64 · uptime in ms UInt64 · progress UInt64 · address in UTF-8
 struct Hello: WireMessage, Equatable {
     /// The version of the transport. Different ones refuse to connect, so it doesn't change with
     /// releases: new messages and formats are introduced by a `ClusterVersion`.
@@ -16,8 +16,18 @@ struct Hello: WireMessage, Equatable {
     var sender: NodeID
     var addressee: NodeID
     var cluster: ClusterID
-    /// Where the sender can be dialed, or `nil` in a reply or if it has no listener.
-    var address: SocketAddress?
+    /// The sender's process, or `nil` if it has no listener, like an operator's command.
+    var process: Process?
+
+    struct Process: Equatable {
+        /// A random number that is drawn at every start.
+        let id: UInt64
+        let uptime: Duration
+        /// The sum of the commit indexes of its Raft logs.
+        let progress: UInt64
+        /// Where it can be dialed.
+        let address: SocketAddress
+    }
 
     private static let addressLimitBytes = 255
 
@@ -34,7 +44,11 @@ struct Hello: WireMessage, Equatable {
         writer.write(self.sender.rawValue)
         writer.write(self.addressee.rawValue)
         writer.writeRaw(self.cluster.bytes)
-        if let address { writer.writeRaw(Array(address.description.utf8)) }
+        guard let process else { return }
+        writer.write(process.id)
+        writer.write(UInt64(clamping: process.uptime.wholeNanoseconds / 1_000_000))
+        writer.write(process.progress)
+        writer.writeRaw(Array(process.address.description.utf8))
     }
 
     init(from reader: inout ByteReader) throws(FormatError) {
@@ -53,12 +67,15 @@ struct Hello: WireMessage, Equatable {
             throw .invalid(field: "cluster", offset: reader.offset)
         }
         self.cluster = cluster
+        guard reader.remaining > 0 else { return }
+        let (id, uptime, progress): (UInt64, UInt64, UInt64) =
+            (try reader.read(), try reader.read(), try reader.read())
         let rest = reader.readRest()
-        guard !rest.isEmpty else { return }
-        guard rest.count <= Self.addressLimitBytes,
+        guard uptime < 1 << 42, rest.count <= Self.addressLimitBytes,
             let address = SocketAddress(String(decoding: rest, as: UTF8.self))
-        else { throw .invalid(field: "address", offset: reader.offset) }
-        self.address = address
+        else { throw .invalid(field: "process", offset: reader.offset) }
+        self.process = Process(
+            id: id, uptime: .milliseconds(uptime), progress: progress, address: address)
     }
 }
 

@@ -4,13 +4,6 @@ import Primitives
 import Wire
 
 extension Hello {
-    /// The hello that the peer is expected to reply with.
-    var reply: Hello {
-        Hello(
-            lane: self.lane, sender: self.addressee, addressee: self.sender,
-            cluster: self.cluster)
-    }
-
     func write(to channel: any SecureChannel, deadline: Instant) async throws(LinkError) {
         var bytes: [UInt8] = []
         Frame(kind: .hello, payload: self.encoded).append(to: &bytes)

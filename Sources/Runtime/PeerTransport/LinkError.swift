@@ -14,6 +14,8 @@ enum LinkError: Error, Equatable {
     case versionMismatch(version: Int)
     /// The peer was removed from the cluster.
     case revoked(NodeID)
+    /// This node talks to another process with the peer's identity.
+    case duplicate(NodeID)
 }
 
 extension LinkError: CustomStringConvertible {
@@ -27,6 +29,7 @@ extension LinkError: CustomStringConvertible {
         case .versionMismatch(let version):
             "the peer uses protocol version \(version) and this node uses "
                 + "\(Hello.currentVersion); run the same release on all nodes"
+        case .duplicate(let node): "another process is connected as node \(node)"
         case .revoked(let node): "node \(node) was removed from the cluster"
         }
     }

@@ -36,8 +36,7 @@ package final class PeerConnections: Peers {
         /// The addresses that `setAddresses` was last given.
         var addresses: [NodeID: SocketAddress] = [:]
         var routes: [NodeID: SocketAddress] = [:]
-        /// The address in the hello of each open session, by peer, oldest first.
-        var announced: [NodeID: [(session: UInt64, address: SocketAddress)]] = [:]
+        var admissions: [NodeID: PeerAdmission] = [:]
         var lastSession: UInt64 = 0
         /// The nodes that are neither served nor called.
         var revoked: Set<NodeID> = []
@@ -49,7 +48,7 @@ package final class PeerConnections: Peers {
         /// record does, which can't be changed without a quorum.
         func redirect(_ node: NodeID) {
             guard let peer = self.peers[node],
-                let address = self.routes[node] ?? self.announced[node]?.last?.address
+                let address = self.routes[node] ?? self.admissions[node]?.open.last?.process.address
                     ?? self.addresses[node]
             else { return }
             for lane in Lane.allCases { peer.lane(lane).move(to: address) }
@@ -79,18 +78,23 @@ package final class PeerConnections: Peers {
     ///
     /// - Parameters:
     ///   - responder: Serves incoming calls, including this node's own.
+    ///   - progress: Returns the sum of a node's commit indexes, or 0 if it is unknown. It decides
+    ///     between two processes with one identity.
     ///   - events: Called on `loop` when a connection changes state. It must not block.
     package init(
         environment: any Environment, loop: any EventLoop, identity: PeerCredentials,
         responder: any PeerResponder, limits: PeerLimits = PeerLimits(),
         metrics: PeerMetrics = PeerMetrics(MetricsRegistry()), log: Logger = .silent,
-        events: @escaping @Sendable (PeerEvent) -> Void = { _ in }
+        events: @escaping @Sendable (PeerEvent) -> Void = { _ in },
+        progress: @escaping @Sendable (NodeID) -> UInt64 = { _ in 0 }
     ) {
         self.context = PeerContext(
             environment: environment, loop: loop, security: identity.security,
             node: identity.node, cluster: identity.cluster, address: identity.address,
             limits: limits, metrics: metrics,
-            log: log.component("peer"))
+            log: log.component("peer"),
+            process: environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) },
+            started: environment.now, progress: progress)
         self.responder = responder
         self.local = LocalLane(context: self.context, responder: responder)
         self.events = events
@@ -154,6 +158,19 @@ package final class PeerConnections: Peers {
         }
     }
 
+    /// The nodes of which two processes are running, and where, sorted by node.
+    package var clones: [(node: NodeID, accepted: String, refused: String)] {
+        let now = self.context.environment.now
+        return self.state.withLock { $0.admissions }.sorted { $0.key < $1.key }.flatMap { peer in
+            peer.value.clones(at: now).map { (peer.key, $0.accepted.origin, $0.refused.origin) }
+        }
+    }
+
+    /// When the oldest open connection from another node was accepted.
+    package var connectedSince: Instant? {
+        self.state.withLock { $0.admissions.values.compactMap(\.open.first?.opened).min() }
+    }
+
     /// Sets the addresses of all other nodes. Connections to unlisted nodes are closed. The others
     /// stay open, and use the new address at their next dial.
     ///
@@ -202,7 +219,13 @@ package final class PeerConnections: Peers {
             PeerLane(
                 node: node, lane: lane, address: address,
                 context: self.context.context(for: lane, to: node), budget: self.responseBudget,
-                events: self.events)
+                events: self.events
+            ) { [weak self] process in
+                guard let self else { return false }
+                let now = self.context.environment.now
+                return self.state.withLock { $0.admissions[node]?.mayCall(process, at: now) }
+                    ?? true
+            }
         }
         return Peer(control: lane(.control), bulk: lane(.bulk))
     }
@@ -254,19 +277,23 @@ package final class PeerConnections: Peers {
             if case .node(let node, _, let roles) = channel.peer, roles.contains(.cache) {
                 return await self.responder.adopt(channel, of: node)
             }
-            let hello = try await self.greet(channel, &decoder, by: deadline)
+            defer { channel.close() }
+            let hello = try await self.readHello(from: channel, &decoder, by: deadline)
             let session = PeerSession(
                 peer: hello.sender, channel: channel, context: self.context,
                 budget: self.requestBudget, responder: self.responder)
-            guard let number = self.add(session, at: hello.address) else {
-                return session.close()
-            }
+            guard let number = self.admit(session, hello, from: from.host) else { return }
+            defer { self.remove(session: number, of: hello.sender) }
+            try await self.context.hello(to: hello.sender, on: hello.lane)
+                .write(to: channel, deadline: deadline)
             // The peer is evidently up, so redial it now.
             if let peer = self.state.withLock({ $0.peers[hello.sender] }) {
-                for lane in Lane.allCases { peer.lane(lane).skipBackoff() }
+                for lane in Lane.allCases.map(peer.lane) {
+                    if let process = hello.process { lane.follow(process: process.id) }
+                    lane.skipBackoff()
+                }
             }
             let failure = await session.run(decoder)
-            self.remove(session: number, of: hello.sender)
             self.context.log.debug(
                 "inbound connection closed",
                 ["peer": hello.sender, "lane": hello.lane, "error": "\(failure)"])
@@ -278,44 +305,55 @@ package final class PeerConnections: Peers {
         }
     }
 
-    private func greet(
-        _ channel: any SecureChannel, _ decoder: inout FrameDecoder, by deadline: Instant
+    private func readHello(
+        from channel: any SecureChannel, _ decoder: inout FrameDecoder, by deadline: Instant
     ) async throws(LinkError) -> Hello {
-        do throws(LinkError) {
-            let hello = try await Hello.read(from: channel, &decoder, deadline: deadline)
-            guard hello.cluster == self.context.cluster, hello.addressee == self.context.node,
-                channel.peer.isNode(hello.sender, of: self.context.cluster)
-            else { throw .wrongPeer(claimed: hello.sender) }
-            guard !self.state.withLock({ $0.revoked.contains(hello.sender) }) else {
-                throw .revoked(hello.sender)
-            }
-            try await hello.reply.write(to: channel, deadline: deadline)
-            return hello
-        } catch {
-            channel.close()
-            throw error
+        let hello = try await Hello.read(from: channel, &decoder, deadline: deadline)
+        guard hello.cluster == self.context.cluster, hello.addressee == self.context.node,
+            channel.peer.isNode(hello.sender, of: self.context.cluster)
+        else { throw .wrongPeer(claimed: hello.sender) }
+        guard !self.state.withLock({ $0.revoked.contains(hello.sender) }) else {
+            throw .revoked(hello.sender)
         }
+        return hello
     }
 
-    private func add(_ session: PeerSession, at address: SocketAddress?) -> UInt64? {
-        self.state.withLock { state in
-            guard !state.isClosed else { return nil }
-            if state.isDraining { session.drain() }
+    /// Registers a session and returns its number, or `nil` if it must be closed.
+    private func admit(_ session: PeerSession, _ hello: Hello, from host: String) -> UInt64? {
+        let (now, progress) = (self.context.environment.now, self.context.progress(hello.sender))
+        let (number, verdict) = self.state.withLock { state -> (UInt64, PeerAdmission.Verdict) in
+            guard !state.isClosed else { return (0, .refused) }
             state.lastSession += 1
-            state.sessions[state.lastSession] = session
-            if let address {
-                state.announced[session.caller.node, default: []].append(
-                    (state.lastSession, address))
-                state.redirect(session.caller.node)
+            let number = state.lastSession
+            var verdict = PeerAdmission.Verdict.admitted(displacing: [])
+            if let process = hello.process {
+                verdict = state.admissions[hello.sender, default: PeerAdmission()].admit(
+                    .init(
+                        session: number, lane: hello.lane, host: host, process: process, opened: now
+                    ),
+                    progress: progress, idleTimeout: self.context.limits.idleTimeout)
+                state.redirect(hello.sender)
             }
-            return state.lastSession
+            if case .admitted = verdict { state.sessions[number] = session }
+            if state.isDraining { session.drain() }
+            return (number, verdict)
+        }
+        switch verdict {
+        case .admitted(let losers):
+            for loser in losers { self.state.withLock { $0.sessions[loser] }?.close() }
+            return number
+        case .postponed(let rivals):
+            // A machine that has restarted answers with a reset.
+            for rival in rivals { self.state.withLock { $0.sessions[rival] }?.ping() }
+            return nil
+        case .refused: return nil
         }
     }
 
     private func remove(session number: UInt64, of node: NodeID) {
         self.state.withLock { state in
             state.sessions[number] = nil
-            state.announced[node]?.removeAll { $0.session == number }
+            state.admissions[node]?.closed(session: number)
             state.redirect(node)
         }
     }

@@ -14,6 +14,19 @@ struct PeerContext: Sendable {
     let limits: PeerLimits
     let metrics: PeerMetrics
     let log: Logger
+    let process: UInt64
+    let started: Instant
+    let progress: @Sendable (NodeID) -> UInt64
+
+    func hello(to peer: NodeID, on lane: Lane) -> Hello {
+        var hello = Hello(lane: lane, sender: self.node, addressee: peer, cluster: self.cluster)
+        hello.process = self.address.map {
+            Hello.Process(
+                id: self.process, uptime: self.environment.now - self.started,
+                progress: self.progress(self.node), address: $0)
+        }
+        return hello
+    }
 
     /// Returns the context for an outgoing connection. Bulk lanes are spread over the other loops,
     /// so that chunks don't delay Raft messages.

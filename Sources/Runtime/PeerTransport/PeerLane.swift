@@ -17,6 +17,7 @@ final class PeerLane: Sendable {
     private let budget: ByteBudget
     private let timer: DeadlineTimer
     private let events: @Sendable (PeerEvent) -> Void
+    private let mayCall: @Sendable (_ process: UInt64) -> Bool
     private let lastCall = Atomic<UInt64>(0)
     private let end: Mutex<CallClient>
     private let dialing: Mutex<Dialing>
@@ -26,14 +27,18 @@ final class PeerLane: Sendable {
         var task: SpawnedTask?
         var pause: SpawnedTask?
         var channel: (any SecureChannel)?
+        /// The process that answered the last dial.
+        var process: UInt64?
         var hasFailed = false
         var isClosed = false
     }
 
     init(
         node: NodeID, lane: Lane, address: SocketAddress, context: PeerContext, budget: ByteBudget,
-        events: @escaping @Sendable (PeerEvent) -> Void
+        events: @escaping @Sendable (PeerEvent) -> Void,
+        mayCall: @escaping @Sendable (_ process: UInt64) -> Bool
     ) {
+        self.mayCall = mayCall
         self.node = node
         self.lane = lane
         self.context = context
@@ -83,6 +88,12 @@ final class PeerLane: Sendable {
 
     /// Ends the backoff early, because the peer is known to be up.
     func skipBackoff() { self.dialing.withLock { $0.pause }?.cancel() }
+
+    /// Redials if the lane is connected to another process than this one.
+    func follow(process: UInt64) {
+        let stale = self.dialing.withLock { $0.process == process ? nil : $0.channel }
+        if let stale { self.context.loop.spawn { stale.close() } }
+    }
 
     func move(to address: SocketAddress) {
         let isNew = self.dialing.withLock { dialing in
@@ -236,13 +247,14 @@ final class PeerLane: Sendable {
                 context.metrics.refusedIdentities.add()
                 throw .wrongPeer(claimed: self.node)
             }
-            var hello = Hello(
-                lane: self.lane, sender: context.node, addressee: self.node,
-                cluster: context.cluster)
-            hello.address = context.address
+            let hello = context.hello(to: self.node, on: self.lane)
             try await hello.write(to: channel, deadline: deadline)
             let reply = try await Hello.read(from: channel, &decoder, deadline: deadline)
-            guard reply == hello.reply else { throw .wrongPeer(claimed: reply.sender) }
+            guard reply.sender == self.node, reply.addressee == context.node,
+                reply.cluster == context.cluster, reply.lane == self.lane
+            else { throw .wrongPeer(claimed: reply.sender) }
+            if let id = reply.process?.id, !self.mayCall(id) { throw .duplicate(self.node) }
+            self.dialing.withLock { $0.process = reply.process?.id }
             return channel
         } catch {
             channel.close()

@@ -16,6 +16,9 @@ struct HealthCheckTests {
         case .nodeDown:
             cluster.silence(4)
             return "node 4 is down"
+        case .nodeCloned:
+            for node: UInt32 in [1, 2] { cluster.reports[node]?.clones = ["node 3 runs twice"] }
+            return "node 3 runs twice"
         case .linkBroken:
             cluster.reports[3]?.links = [.init(node: 4, state: .down)]
             cluster.reports[4]?.links = [.init(node: 3, state: .down)]

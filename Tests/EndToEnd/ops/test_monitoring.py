@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import signal
 import subprocess
 import urllib.parse
 import urllib.request
@@ -135,6 +136,15 @@ class Outages:
 
     def node_down(self):
         self.cluster.kill(3)
+
+    def node_cloned(self):
+        clone, port = self.cluster.directory / "node-4", free_base_port()
+        self.cluster.kill(3, signal.SIGSTOP)
+        subprocess.run(["cp", "-a", self.cluster.directory / "node-3", clone], check=True, timeout=60)
+        self.cluster.kill(3, signal.SIGCONT)
+        (clone / "options").write_text(" ".join(
+            f"--{name}-listen 127.0.0.1:{port + offset}" for offset, name in enumerate(("http", "admin", "peer", "https"))))
+        self.cluster.start(4, wait=False)
 
     def link_broken(self):
         for node, peer in (1, 2), (2, 1):
