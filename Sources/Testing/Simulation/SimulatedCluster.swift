@@ -42,6 +42,7 @@ package final class SimulatedCluster: Sendable {
         var process: Process?
         /// The installed release, if it differs from the one in the settings.
         var release: ClusterVersion?
+        var isClone = false
     }
 
     /// A node's current process.
@@ -81,13 +82,15 @@ package final class SimulatedCluster: Sendable {
     // MARK: Members
 
     /// The nodes' machines, ordered by node ID. Until one is lost, node n is at index n - 1.
-    package var machines: [SimulatedNode] { self.members.withLock { $0.map(\.machine) } }
+    package var machines: [SimulatedNode] { self.originals.map(\.machine) }
+
+    private var originals: [Member] { self.members.withLock { $0.filter { !$0.isClone } } }
 
     /// The cache nodes, in the order in which they were added.
     package var caches: [SimulatedCache] { self.addedCaches.withLock { $0 } }
 
     /// The nodes' identities, in the order of `machines`.
-    var identities: [NodeIdentity] { self.members.withLock { $0.map(\.identity) } }
+    var identities: [NodeIdentity] { self.originals.map(\.identity) }
 
     /// Adds a machine and starts its node.
     func add(_ machine: SimulatedNode, as identity: NodeIdentity) {
@@ -95,6 +98,32 @@ package final class SimulatedCluster: Sendable {
             $0.append(Member(machine: machine, identity: identity, process: nil))
         }
         self.start(machine)
+    }
+
+    /// Starts a second node with the identity of `original` and a copy of its disk, on another
+    /// address. It dials its peers, but they dial the original. It is not among `machines`, and
+    /// `lose` stops it.
+    ///
+    /// - Parameter snapshot: The clone's disk, or `nil` for the original's current one.
+    package func startClone(
+        of original: SimulatedNode, from snapshot: DiskSnapshot? = nil
+    ) -> SimulatedNode {
+        guard let member = self.member(on: original) else {
+            brokenInvariant("\(original.name) is not a machine of the cluster")
+        }
+        let host = "10.0.9.\(self.simulator.nodes.count)"
+        let machine = self.simulator.makeNode(
+            "\(original.name)-clone", host: host, capacityBytes: self.settings.diskBytes)
+        machine.restoreDisk(snapshot ?? original.snapshotDisk())
+        var clone = Member(
+            machine: machine, identity: member.identity, release: member.release, isClone: true)
+        clone.identity.configuration.peer.host = host
+        clone.identity.configuration.edge.host = host
+        clone.identity.configuration.https.host = host
+        clone.identity.configuration.admin.host = host
+        self.members.withLock { [clone] in $0.append(clone) }
+        self.restart(machine)
+        return machine
     }
 
     /// Kills a machine and removes it permanently, together with its disk.

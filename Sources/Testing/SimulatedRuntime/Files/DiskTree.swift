@@ -306,6 +306,47 @@ extension DiskTree {
     }
 }
 
+// MARK: - Snapshots
+
+/// A disk's files and stores at one instant. It can be restored repeatedly, on any machine.
+///
+/// `@unchecked Sendable`: its tree is never modified.
+package struct DiskSnapshot: @unchecked Sendable {
+    let tree: DiskTree
+}
+
+extension DiskTree {
+    /// Returns an independent copy of the visible tree, in which all names are durable.
+    func copy() -> DiskTree {
+        var tree = self
+        tree.journal = []
+        tree.root = Self.copy(self.root)
+        return tree
+    }
+
+    private static func copy(_ original: DiskDirectory) -> DiskDirectory {
+        let directory = DiskDirectory(at: original.created)
+        directory.store = original.store.map { StoreMedium(copying: $0) }
+        for (name, entry) in original.names {
+            let copied: DiskEntry
+            switch entry {
+            case .directory(let inner): copied = .directory(Self.copy(inner))
+            case .file(let old):
+                let file = DiskFile(at: old.created)
+                (file.content, file.linkTarget) = (old.content, old.linkTarget)
+                (file.isExecutable, file.linkCount) = (old.isExecutable, 1)
+                copied = .file(file)
+            }
+            let (new, old) = (copied.inode, entry.inode)
+            (new.number, new.modified, new.changed) = (old.number, old.modified, old.changed)
+            (new.parent, new.name) = (directory, name)
+            directory.names[name] = copied
+        }
+        directory.durableNames = directory.names
+        return directory
+    }
+}
+
 // MARK: - Teardown
 
 extension DiskTree {

@@ -153,6 +153,20 @@ extension SimulatedNode {
         self.disk.discard()
     }
 
+    /// Takes an atomic snapshot of the disk. The process may be running.
+    package func snapshotDisk() -> DiskSnapshot {
+        self.simulator.note(self.name, "disk snapshot taken")
+        return DiskSnapshot(tree: self.disk.tree.copy())
+    }
+
+    /// Kills the process, and leaves the disk as a kill at the time of `snapshot` would have.
+    package func restoreDisk(_ snapshot: DiskSnapshot) {
+        self.crash()
+        self.simulator.note(self.name, "disk snapshot restored")
+        self.disk.tree = snapshot.tree.copy()
+        self.disk.processDied()
+    }
+
     /// Schedules a crash in the middle of I/O, after `count` more disk operations.
     package func die(_ kind: CrashKind, afterDiskOperations count: Int) {
         self.disk.crashPoint = (operations: count, kind: kind)

@@ -42,6 +42,17 @@ final class StoreMedium {
         self.isFromCheckpoint = true
     }
 
+    init(copying other: StoreMedium) {
+        self.familyNames = other.familyNames
+        self.current = other.current
+        self.durable = other.durable
+        self.pending = other.pending
+        self.corruptPairs = other.corruptPairs
+        self.isLogged = other.isLogged
+        self.mustCheckFiles = other.mustCheckFiles
+        self.isFromCheckpoint = other.isFromCheckpoint
+    }
+
     var sizeBytes: UInt64 { UInt64(self.current.reduce(0) { $0 + $1.sizeBytes }) }
 
     /// Opens the store for a process, creates missing families, and returns each family's index.
