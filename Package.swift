@@ -68,7 +68,7 @@ let all: [Target] = [
     shim("CLinux"),
     shim("CChecksum"),
     shim("CHooks"),
-    shim("CSimulation", "CHooks"),
+    shim("CSimulation", "CHooks COpenSSLShim"),
     shim("CFuzzing"),
     shim("CThumbnail"),
     shim("CRocksDBShim", "CRocksDB", links: ["rocksdb", "stdc++"]),
@@ -246,8 +246,8 @@ let all: [Target] = [
     module(
         "Sources/Testing/ChaosKit",
         """
-        Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime Linearizability
-        Primitives Signing Telemetry
+        ChunkProtocol Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime
+        Linearizability Primitives Signing Telemetry
         """),
     module("Sources/Testing/RaftSimulation", "Consensus Primitives"),
     module("Sources/Testing/Linearizability", "Formats Primitives"),
@@ -264,8 +264,9 @@ let all: [Target] = [
     module(
         "Sources/Testing/Workloads",
         """
-        Catalog ClusterClient Cryptography FileClient Formats HTTPSyntax HTTPTransport IORuntime
-        ObjectAccess Primitives SimulatedRuntime Simulation SyncAgent Telemetry
+        Backup Catalog ClusterClient Cryptography Export FileClient Formats HTTPSyntax HTTPTransport
+        Health IORuntime MetaNode Node ObjectAccess Primitives SimulatedRuntime Simulation SyncAgent
+        Telemetry
         """),
     program(
         "Sources/Testing/holdfast-bench",

@@ -70,8 +70,8 @@ struct ImportTests {
         let importers = self.modules.filter { $0.dependencies.contains("CSimulation") }
         #expect(importers.map(\.name) == ["SimulatedRuntime"])
         let definitions = try SourceTree.search(
-            #"holdfast_simulation_hook ="#, in: ["Sources"])
-        #expect(definitions.map(\.path) == ["Sources/C/CSimulation/Hooks.c"])
+            #"holdfast_(simulation_hook|seal_observer) ="#, in: ["Sources"])
+        #expect(Set(definitions.map(\.path)) == ["Sources/C/CSimulation/Hooks.c"])
     }
 
     @Test func `roles and APIs don't import their siblings`() {

@@ -87,6 +87,10 @@ int holdfast_hmac_sha256(const void *key, size_t key_count, const void *bytes, s
     return done;
 }
 
+// Only CSimulation sets it. It is hidden, so a shared library can't.
+__attribute__((visibility("hidden"))) void (*holdfast_seal_observer)(
+    const void *key, const void *nonce, const void *tag) = NULL;
+
 int holdfast_gcm_seal(const uint8_t *key, const uint8_t *nonce, const void *associated,
                       size_t associated_count, const void *bytes, size_t count, uint8_t *out) {
     EVP_CIPHER_CTX *context = thread_cipher_context();
@@ -97,8 +101,10 @@ int holdfast_gcm_seal(const uint8_t *key, const uint8_t *nonce, const void *asso
                                                   (int)associated_count) != 1)
         return 0;
     if (count > 0 && EVP_EncryptUpdate(context, out, &written, bytes, (int)count) != 1) return 0;
-    return EVP_EncryptFinal_ex(context, out + count, &written) == 1 &&
-           EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, 16, out + count) == 1;
+    if (EVP_EncryptFinal_ex(context, out + count, &written) != 1) return 0;
+    if (EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, 16, out + count) != 1) return 0;
+    if (holdfast_seal_observer) holdfast_seal_observer(key, nonce, out + count);
+    return 1;
 }
 
 int holdfast_gcm_open(const uint8_t *key, const uint8_t *nonce, const void *associated,

@@ -81,13 +81,15 @@ extension ProcessCluster {
         }
     }
 
-    /// Compiles a C file of chaos/tools, in the source tree that this program was built from, into
-    /// the cluster's directory.
+    /// The path of chaos/tools, in the source tree that this program was built from.
+    static let tools =
+        "/\(#filePath.splitBytes(separator: "/").dropLast(4).joined(separator: "/"))/chaos/tools"
+
+    /// Compiles a C file of `tools` into the cluster's directory.
     nonisolated func compile(_ tool: String, _ options: [String] = [])
         async throws(ProcessClusterError)
     {
-        let root = #filePath.splitBytes(separator: "/").dropLast(4).joined(separator: "/")
-        let (source, output) = ("/\(root)/chaos/tools/\(tool).c", "\(self.plan.directory)/\(tool)")
+        let (source, output) = ("\(Self.tools)/\(tool).c", "\(self.plan.directory)/\(tool)")
         try await self.execute("clang", ["-O1", "-o", output, source] + options)
     }
 

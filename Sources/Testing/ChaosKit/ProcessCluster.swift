@@ -147,10 +147,10 @@ package actor ProcessCluster {
     }
 
     /// Returns the options that give a joining node the ports of `node`.
-    nonisolated func listenerArguments(of node: NodeID) -> [String] {
+    nonisolated func listenerArguments(of node: NodeID, host: String = "127.0.0.1") -> [String] {
         let port = Int(self.edge(of: node).address.port)
         return zip(["http", "admin", "peer", "https"], Self.portOffsets)
-            .flatMap { ["--\($0)-listen", "127.0.0.1:\(port + $1)"] }
+            .flatMap { ["--\($0)-listen", "\(host):\(port + $1)"] }
     }
 
     private static func position(of node: NodeID) -> Int { Int(node.rawValue) - 1 }

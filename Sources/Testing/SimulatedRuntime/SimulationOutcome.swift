@@ -13,6 +13,8 @@ package struct SimulationOutcome: Equatable, Sendable {
         case stepLimit
         /// Jobs ran on executors outside the simulator, so the run is not reproducible.
         case escaped(jobs: Int)
+        /// A key has encrypted two contents under one nonce. This replaces any other ending.
+        case reusedNonces(count: Int)
         /// A process exited although `Simulator.allowsTermination` was not set.
         case terminated(node: String, status: Int32, reason: String)
     }
@@ -37,6 +39,7 @@ extension SimulationOutcome.Ending: CustomStringConvertible {
         case .timeLimit: "time limit reached"
         case .stepLimit: "step limit reached"
         case .escaped(let jobs): "\(jobs) jobs escaped the simulator"
+        case .reusedNonces(let count): "\(count) encryptions reused a key and nonce"
         case .terminated(let node, let status, let reason):
             "\(node) exited with status \(status): \(reason)"
         }

@@ -75,6 +75,7 @@ package final class Simulator: @unchecked Sendable {
     /// The simulating thread, or 0 between runs. It is atomic because escaped tasks read it.
     private let thread = Atomic<UInt>(0)
     private let foreign = ForeignJobs()
+    private var nonces = NonceLedger()
 
     private struct QueuedJob {
         let job: UnownedJob
@@ -152,7 +153,10 @@ package final class Simulator: @unchecked Sendable {
         }
         let deadline = self.now + span
         let (lastStep, isOver) = self.stepCount.addingReportingOverflow(steps)
-        let ending = self.advance(until: condition, deadline, isOver ? .max : lastStep)
+        var ending = self.nonces.recording {
+            self.advance(until: condition, deadline, isOver ? .max : lastStep)
+        }
+        if self.nonces.reuseCount > 0 { ending = .reusedNonces(count: self.nonces.reuseCount) }
         return SimulationOutcome(
             ending: ending, stepCount: self.stepCount, time: self.now,
             traceHash: self.trace.hash, unfinished: self.unfinishedRoots(),
@@ -241,6 +245,7 @@ package final class Simulator: @unchecked Sendable {
         self.jobs = []
         self.timers = TimerQueue()
         self.stepWatch = nil
+        self.nonces = NonceLedger()
         self.network.discard()
         for node in self.nodes { node.discard() }
         self.nodes = []

@@ -15,6 +15,7 @@ enum HoldfastSimulate {
     private static let usage = """
         usage: holdfast-simulate [OPTIONS]
                holdfast-simulate --sync [OPTIONS]
+               holdfast-simulate --fault NAME [OPTIONS]
                holdfast-simulate --scenario NAME [OPTIONS]
                holdfast-simulate --list FILE [--jobs N]
                holdfast-simulate --bug NAME|all [--jobs N]
@@ -36,6 +37,10 @@ enum HoldfastSimulate {
         With --sync, devices run the sync agent while their users edit files. Afterwards all copies
         must be equal, and no edit may be lost. The seed chooses the number of nodes, and the
         default is half a minute.
+
+        With --fault, disks return to a snapshot (restore-one, restore-all), a node runs twice
+        (clone), or all clocks are wrong for a while (wrong-clocks). Afterwards files, their
+        history, backups and synced folders are checked.
 
         With --scenario, one client runs a short script on five nodes, and machines crash just
         before a chosen step: a sync, a directory change, a write batch or a message. After
@@ -65,7 +70,7 @@ enum HoldfastSimulate {
         flags: ["trace", "every-step", "sync", "no-rare-paths", "raft"],
         values: [
             "seed", "seeds", "nodes", "minutes", "jobs", "scenario", "sample", "at", "seconds",
-            "list", "workload", "bug",
+            "list", "workload", "bug", "fault",
         ])
 
     static func main() {

@@ -25,6 +25,7 @@ struct ScenarioRuns {
     init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
         let forSeeds = [
             "nodes", "minutes", "seconds", "sync", "workload", "bug", "raft", "no-rare-paths",
+            "fault",
         ]
         for name in forSeeds where options.isGiven(name) {
             throw UsageError(reason: "option '--\(name)' cannot be used with --scenario")

@@ -1,6 +1,7 @@
 import IORuntime
 import Primitives
 import Settings
+import SimulatedRuntime
 import Simulation
 import Workloads
 
@@ -14,6 +15,7 @@ struct SeedRuns {
     private let isRaftOnly: Bool
     /// The duration of the edits if the runs are `SyncRun`s.
     private let syncSpan: Duration?
+    private let fault: RecoveryRun.Fault?
     /// The options that are passed on to workers.
     private let inherited: [String]
     private let workers: WorkerProcesses
@@ -59,6 +61,8 @@ struct SeedRuns {
         } else {
             self.syncSpan = nil
         }
+        self.fault = try Self.fault(options)
+        if let fault = self.fault { inherited += ["--fault", fault.rawValue] }
         self.isRaftOnly = options.flag("raft")
         if self.isRaftOnly { inherited.append("--raft") }
         self.isTraced = options.flag("trace")
@@ -67,6 +71,16 @@ struct SeedRuns {
         self.seeds = (0..<count).map { first &+ $0 }
         self.inherited = inherited
         self.workers = workers
+    }
+
+    private static func fault(_ options: ParsedOptions) throws(UsageError) -> RecoveryRun.Fault? {
+        guard let name = options.value("fault") else { return nil }
+        let others = ["sync", "raft", "nodes", "minutes", "workload", "bug", "no-rare-paths"]
+        if let other = others.first(where: options.isGiven) {
+            throw UsageError(reason: "option '--\(other)' can't be used with --fault")
+        }
+        if let fault = RecoveryRun.Fault(rawValue: name) { return fault }
+        throw UsageError(reason: "unknown fault '\(name)'")
     }
 
     /// Applies the options for rare paths and planted bugs, and returns them for the workers.
@@ -128,6 +142,11 @@ struct SeedRuns {
     private func report(of seed: UInt64) throws -> (line: String, violations: [String]) {
         if self.isRaftOnly { return RaftRun.report(of: seed, bug: self.settings.bug) }
         let echo: (String) -> Void = { Terminal.write($0 + "\n", to: .errors) }
+        if let fault = self.fault {
+            let run = try RecoveryRun(fault, seed: seed)
+            if self.isTraced { run.simulator.trace.echo = echo }
+            return try run.run()
+        }
         if let span = self.syncSpan {
             let run = try SyncRun(seed: seed, span: span)
             if self.isTraced { run.follow(echo) }

@@ -1,3 +1,4 @@
+import Cryptography
 import IORuntime
 import Primitives
 import SimulatedRuntime
@@ -146,6 +147,20 @@ struct SimulatorTests {
             Issue.record("the escape went unnoticed: \(outcome.ending)")
             return
         }
+    }
+
+    @Test func `only a second content under one key and nonce fails the run`() throws {
+        let world = World()
+        func seal(_ content: UInt8, key: UInt8, nonce: UInt8) throws -> SimulationOutcome.Ending {
+            let key = try #require(SymmetricKey(bytes: Array(repeating: 0, count: 31) + [key]))
+            let nonce = Array(repeating: 0, count: 11) + [nonce]
+            return world.run { _ in _ = AES256GCM.seal([content], key: key, nonce: nonce) }.ending
+        }
+        #expect(try seal(1, key: 1, nonce: 1) == .finished)
+        #expect(try seal(1, key: 1, nonce: 1) == .finished)
+        #expect(try seal(2, key: 2, nonce: 1) == .finished)
+        #expect(try seal(2, key: 1, nonce: 2) == .finished)
+        #expect(try seal(2, key: 1, nonce: 1) == .reusedNonces(count: 1))
     }
 
     @Test func `a process that exits fails the run unless that is allowed`() {

@@ -16,4 +16,10 @@ void holdfast_simulation_leave(void);
 // Returns the number of jobs counted on the calling thread since it last entered a simulation.
 uint64_t holdfast_simulation_escaped_jobs(void);
 
+typedef void (*holdfast_seal_callback)(
+    void *context, const void *key, const void *nonce, const void *tag);
+
+// Sets the callback that follows each AES-GCM encryption on the calling thread, or clears it.
+void holdfast_simulation_observe_seals(holdfast_seal_callback callback, void *context);
+
 #endif

@@ -81,6 +81,19 @@ extension MachineScenario.Fault {
         }
     }
 
+    static func wrongClocks(hours: Int64) -> Self {
+        Self(summary: "all clocks are off by \(hours) h", nodeCount: 5) {
+            run, nodes throws(ProcessClusterError) in
+            try await run.script("add_history", "file\(hours)")
+            try await FaultLibrary.set(.clockOffsetSeconds, to: hours * 3600, for: nodes, in: run)
+            try await run.script("use_wrong_clocks")
+            try await run.cluster.wait(for: .seconds(30))
+            try await FaultLibrary.set(.clockOffsetSeconds, to: 0, for: nodes, in: run)
+            try await run.script("check_clocks", "file\(hours)")
+            return "the edges showed a wrong date; uploads resumed, and the history was kept"
+        }
+    }
+
     static func clockJump(seconds: Int64, nodeCount: Int) -> Self {
         Self(summary: "the clock jumps by \(seconds) s", nodeCount: nodeCount) {
             run, nodes throws(ProcessClusterError) in

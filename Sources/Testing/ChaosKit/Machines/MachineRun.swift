@@ -35,6 +35,10 @@ package struct MachineRun: Sendable {
     package func run(_ scenario: MachineScenario) async throws(ChaosError) -> ChaosReport {
         do throws(ProcessClusterError) {
             try await scenario.mechanism?.install(in: self.cluster)
+            for fault in scenario.faults where fault.precedesLoad {
+                try await self.cluster.startAll()
+                try await self.inject(fault, into: self.cluster.nodes)
+            }
         } catch { throw .cluster(error) }
         let (loop, history) = (self.cluster.loop, self.history)
         let workload = ChaosWorkload(self.cluster, history, seed: self.seed)
@@ -47,9 +51,11 @@ package struct MachineRun: Sendable {
             },
             under: { await workload.run() }, endedBy: { await history.end() }
         ) { () throws(ProcessClusterError) in
-            for fault in scenario.faults {
+            try await self.awaitWrites()
+            for fault in scenario.faults where !fault.precedesLoad {
                 try await self.cluster.wait(for: Self.warmUp)
                 try await self.inject(fault, into: order.prefix(fault.nodeCount).sorted())
+                try await self.awaitWrites()
                 order.append(order.removeFirst())
             }
         }
@@ -79,7 +85,6 @@ package struct MachineRun: Sendable {
         self.cluster.timeline.fault(summary, since: began)
         self.report("  \(proof)")
         try await self.awaitHealth()
-        try await self.awaitWrites()
     }
 
     // MARK: - Waiting

@@ -11,6 +11,8 @@ package struct MachineScenario: Sendable {
 
         let summary: String
         var nodeCount = 1
+        /// Whether it undoes acknowledged writes, and so must come before the workload's first.
+        var precedesLoad = false
         let inject: Injection
     }
 
@@ -67,6 +69,19 @@ package struct MachineScenario: Sendable {
                 .clockJump(seconds: -400 * 86_400, nodeCount: 2),
                 .clockJump(seconds: 400 * 86_400, nodeCount: 1),
             ]),
+        Self(
+            name: "wrong-clocks", summary: "all clocks are wrong, and are then corrected",
+            mechanism: FaultLibrary.self,
+            faults: [8, -8, 400 * 24, -400 * 24].map(Fault.wrongClocks)),
+        Self(
+            name: "restore-one", summary: "a node returns to a disk snapshot",
+            faults: [.restoredNode, .restoredNode, .restoredNode]),
+        Self(
+            name: "restore-all", summary: "all nodes return to a disk snapshot",
+            faults: [.restoredCluster]),
+        Self(
+            name: "clone", summary: "a copy of a node runs beside it",
+            faults: [.clonedNode, .clonedNode]),
     ]
 
     package var needsRoot: Bool { self.mechanism is LoopDisk.Type }

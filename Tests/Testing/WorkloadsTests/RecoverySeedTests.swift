@@ -1,0 +1,20 @@
+import TestSupport
+import Testing
+import Workloads
+
+/// Replay a failure with `holdfast-simulate --fault NAME --seed N --trace`.
+struct RecoverySeedTests {
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...4, long: 1...40)
+
+    @Test(arguments: RecoveryRun.Fault.allCases, Self.seeds)
+    func `snapshots, clones and wrong clocks do no harm`(
+        fault: RecoveryRun.Fault, seed: UInt64
+    ) throws {
+        #expect(try RecoveryRun(fault, seed: seed).run().violations == [])
+    }
+
+    @Test func `a seed reproduces its run`() throws {
+        let line = try RecoveryRun(.restoreAll, seed: 1).run().line
+        #expect(try RecoveryRun(.restoreAll, seed: 1).run().line == line)
+    }
+}
