@@ -1468,7 +1468,7 @@ paths:
               type: object
               required: [ids]
               properties:
-                ids: {type: array, maxItems: 100, items: {type: string, pattern: "^[0-9]{1,19}$"}}
+                ids: {type: array, maxItems: 100, items: {type: string, pattern: "^[0-9]{1,38}$"}}
       responses:
         "204": {description: They are marked. Unknown IDs are ignored}
         default: {$ref: "#/components/responses/Problem"}
@@ -2176,13 +2176,20 @@ paths:
         below the folder. Apply entries in order; an item may be reported more than once, and before its folder. When
         `has_more` is false, the result equals the tree at that moment. Only then delete the items that have left,
         along with anything still in them. After `reset`, list everything again. With `life`, a reset means only that the
-        cursor has expired; if the drive was restored from a backup or rolled back, the request gets 409 instead.
+        cursor has expired; the request gets 409 instead if the drive lacks the cursor's history, because it was restored
+        from a backup or snapshot, or the folder changed more than 90 days ago. Don't take what is then missing for deleted.
       parameters:
         - name: folder
           in: query
           schema: {type: string}
           description: The ID of a folder. Defaults to the user's own drive
         - {name: since, in: query, schema: {type: string}}
+        - name: seen
+          in: query
+          schema: {type: string}
+          description: >
+            Up to 64 `change` numbers, separated by commas, that the client has got since its cursor, as from its own
+            writes. They are checked like the cursor, and `wait` is ignored
         - name: wait
           in: query
           schema: {type: integer, minimum: 0, maximum: 60, default: 0}
@@ -2204,7 +2211,7 @@ paths:
                 required: [reset, changes, cursor, has_more, role, folder, life, time]
                 properties:
                   folder: {$ref: "#/components/schemas/File"}
-                  life: {type: string, description: Changes when the drive is restored from a backup}
+                  life: {type: string, description: Changes when the drive is restored from a backup or marked as restored}
                   time: {type: string, format: date-time, description: The edge's clock}
                   reset: {type: boolean}
                   role: {type: string, enum: [viewer, editor, manager], description: The session's role on the folder}

@@ -104,7 +104,7 @@ package struct BackupVerification: Sendable {
                 let (name, id) = try BackupRows.manifest(ofKey: row.key)
                 guard group.slots.contains(where: { $0.contains(name.slot) }) else { continue }
                 let key = self.buckets[name].flatMap {
-                    id.rawValue > $0.version.rawValue ? $0.key : nil
+                    id.rawValue > $0.version.position ? $0.key : nil
                 }
                 for chunk in try ManifestRow(decoding: row.value).chunks
                 where self.chunks.insert(chunk.name).inserted {

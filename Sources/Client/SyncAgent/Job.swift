@@ -86,6 +86,14 @@ struct JobResult: Sendable {
     let job: Job
     let outcomes: [Result<Outcome, ItemError>]
 
+    /// The number of the last change that the job has made on the server.
+    var newestChange: UInt128? {
+        zip(self.job.items, self.outcomes).compactMap { work, outcome -> UInt128? in
+            guard case .success(.sent(let item?)) = outcome else { return nil }
+            return item.change == work.entry.remoteStamp?.change ? nil : item.change
+        }.max()
+    }
+
     /// Whether the server may have changed, or may be unreachable.
     var needsPull: Bool {
         switch self.job.lane {

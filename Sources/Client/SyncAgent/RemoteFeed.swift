@@ -16,7 +16,7 @@ struct Pull: Sendable {
 struct RemoteFeed {
     let folder: RemoteFolder
     /// The folder's change number at the end of the last pass.
-    private(set) var change: UInt64 = 0
+    private(set) var change: UInt128 = 0
     private var cursor: String
     private let user: String
     private let remotePath: String
@@ -40,19 +40,19 @@ struct RemoteFeed {
         var folder = RemoteFolder(
             client: client, drive: position.drive, number: position.number, life: position.life)
         if position.number == 0 {
-            let isID = path.splitBytes(separator: "/").first.map(String.init)?.containsByte(":")
             do {
                 folder = try await RemoteFolder.open(path, createsMissing: true, client: client)
             } catch { throw .remote(error) }
-            // A restore begins a new life and never reuses an ID, unlike a rollback of the disks.
-            if isID == true, folder.life == position.life { throw .outdatedID(remotePath: path) }
         }
         return RemoteFeed(folder, user: user, remotePath: path, engine)
     }
 
     /// Returns the changes since the last call, which include all that ended requests will ever
     /// make.
-    mutating func pull() async throws(SyncError) -> Pull {
+    ///
+    /// - Parameter results: Jobs whose outcomes the caller is about to record. If the server has
+    ///   lost their writes, the feed alone would make them look deleted or overwritten.
+    mutating func pull(after results: [JobResult]) async throws(SyncError) -> Pull {
         if !self.hasFenced || self.folder.needsFence {
             do throws(FileClientError) {
                 try await self.folder.fence(writer: self.engine.position.writer)
@@ -63,15 +63,26 @@ struct RemoteFeed {
             }
         }
         var update = RemoteUpdate()
-        var pass = self.cursor.isEmpty ? .expired : try await self.changes(self.cursor, update)
+        let written = results.compactMap(\.newestChange)
+        var pass =
+            self.cursor.isEmpty ? .expired : try await self.changes(self.cursor, written, update)
         if pass == .expired {
             update = RemoteUpdate(isComplete: true)
+            var newest: [UInt128] = []
             let listed = try await self.request { () async throws(FileClientError) in
                 try await self.folder.items(below: self.folder.number) { page in
                     for item in page { update.change(RemoteNode(item)) }
+                    newest.append(page.map(\.change).max() ?? 0)
                 }
             }
-            pass = try await self.changes(listed.cursor, update)
+            newest.removeAll { $0 <= listed.change }
+            pass = try await self.changes(listed.cursor, newest, update)
+            // The server may have been restored just before the listing.
+            if !self.cursor.isEmpty,
+                try await self.changes(self.cursor, written, update) == .restored
+            {
+                pass = .restored
+            }
         }
         switch pass {
         case .changes(let events, let state):
@@ -88,7 +99,7 @@ struct RemoteFeed {
             try await self.engine.run { (engine) throws(SyncError) in
                 try engine.reset(keepsFolder: false)
             }
-            throw .outdatedState(reason: "the drive was restored from a backup")
+            throw .outdatedState(reason: "the server was restored, or the last sync is too old")
         }
     }
 
@@ -101,10 +112,10 @@ struct RemoteFeed {
     }
 
     private func changes(
-        _ cursor: String, _ listing: RemoteUpdate
+        _ cursor: String, _ seen: [UInt128], _ listing: RemoteUpdate
     ) async throws(SyncError) -> ChangePass {
         try await self.request { () async throws(FileClientError) in
-            try await self.folder.changes(since: cursor) { number in
+            try await self.folder.changes(since: cursor, seen: seen) { number in
                 if number == self.folder.number { return true }
                 return listing.isComplete
                     ? listing.contains(number) : await self.engine.knows(number)

@@ -79,7 +79,7 @@ final class Session {
             let needsPull =
                 isFirst || rescans || arrivals.hasRemoteChanged || arrivals.requests != Requests()
                 || arrivals.results.contains(where: \.needsPull)
-            let pull = needsPull ? try await self.feed.pull() : nil
+            let pull = needsPull ? try await self.feed.pull(after: arrivals.results) : nil
             let client = self.setup.client
             let pace = (client.pace(for: .upload), client.pace(for: .download))
             let round = Round(arrivals: arrivals, pull: pull, pace: pace)

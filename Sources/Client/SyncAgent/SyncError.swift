@@ -10,8 +10,6 @@ package enum SyncError: Error, Equatable, Sendable {
     case syncedElsewhere(remotePath: String)
     /// The folder is synced for a user other than the one who is signed in.
     case otherUser(String)
-    /// The remote folder was named by an ID, which a rollback may have given to another folder.
-    case outdatedID(remotePath: String)
     /// The remote folder was deleted, or can't be accessed for now.
     case remoteFolderMissing(remotePath: String)
     /// The share was revoked.
@@ -32,9 +30,6 @@ extension SyncError: CustomStringConvertible {
             "the folder is already synced with \(path); run 'holdfast sync remove' on it first"
         case .otherUser(let user):
             "the folder is synced as \(user); sign in as \(user), or run 'holdfast sync remove'"
-        case .outdatedID(let path):
-            "the server was rolled back, so the ID \(path) may have changed; "
-                + "run 'holdfast sync remove', and sync the folder again"
         case .remoteFolderMissing(let path):
             "\(path) was deleted, or you can no longer view it; sync resumes if it comes back"
         case .revoked(let path):

@@ -60,7 +60,7 @@ struct StateHeader: Equatable {
 /// The keys and values of the agent's state.
 enum SyncStateFormat {
     static let family = Family(index: 0, name: "default")
-    private static let version: UInt8 = 1
+    private static let version: UInt8 = 2
 
     /// The first byte of a key. Raw values are stored, and never change.
     enum Kind: UInt8 {

@@ -164,7 +164,9 @@ package final class SignedURLAPI: EdgeAPI {
     ///
     /// - Parameter keyEpoch: The owner's `User.keyEpoch`, or 0 if the owner isn't a user.
     package static func epochs(of links: BucketLinks, keyEpoch: UInt32) -> LinkEpochs {
-        LinkEpochs(bucket: Epoch(links.epoch.rawValue), creator: Epoch(UInt64(keyEpoch)))
+        LinkEpochs(
+            bucket: Epoch(links.epoch.position ^ links.epoch.history),
+            creator: Epoch(UInt64(keyEpoch)))
     }
 
     /// Returns the link in the query. Throws 403 unless it is an authentic link into a bucket.

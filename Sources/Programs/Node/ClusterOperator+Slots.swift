@@ -50,6 +50,23 @@ extension ClusterOperator {
         }
     }
 
+    /// Starts a new restore generation in the drives of all slots.
+    ///
+    /// - Throws: `OperatorError.refused` if drives may have been missed because slots were moving.
+    package func markDrivesRestored() async throws(OperatorError) {
+        let (table, time) = (try await self.groupTable(), self.environment.wallClock)
+        for run in table.slots {
+            var next: BucketName?
+            repeat {
+                let mark = MarkDrivesRestored(in: run.slots, at: time, from: next)
+                next = try await self.submit(mark).next
+            } while next != nil
+        }
+        guard table.moves.isEmpty, try await self.groupTable().epoch == table.epoch else {
+            throw .refused("slots are being moved; run this again when that has finished")
+        }
+    }
+
     private func groupTable() async throws(OperatorError) -> GroupTable {
         let answer = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.query(

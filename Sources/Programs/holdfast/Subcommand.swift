@@ -57,6 +57,7 @@ struct Subcommand: Sendable {
         AuditCommand.subcommand,
         BackupCommand.subcommand,
         ExportCommand.subcommand,
+        ClusterCommand.subcommand,
         CompletionCommand.subcommand,
     ]
 }

@@ -220,7 +220,7 @@ struct VersionsCommand {
 
     private static let sizeColumns = 12
     /// The typical length of a version ID in a cluster's first years.
-    private static let versionColumns = 12
+    private static let versionColumns = 28
 
     private static func text(_ version: RemoteVersion) -> String {
         func blanks(_ text: String, _ columns: Int) -> String {

@@ -7,18 +7,18 @@ extension FuzzTarget {
     private static let hashes = BlockHashes(bytes: Self.content)
     private static let time = #""2026-01-01T00:00:00.000Z""#
     private static let file = """
-        {"id":"d:2","parent_id":"d:1","path":"d/a","name":"a","kind":"file","size":1,"change":3,\
+        {"id":"d:2","parent_id":"d:1","path":"d/a","name":"a","kind":"file","size":1,"change":"3",\
         "version_id":"v","content_hash":"\(Hex.encode(Self.hashes.contentHash))","role":"editor",\
         "updated_at":\(Self.time),"modified_at":\(Self.time),"deleted_at":\(Self.time),\
         "deleted_by":"ada"}
         """
     private static let folder = """
         {"id":"d:1","path":"d","name":"d","kind":"folder","size":"1","files":1,"folders":0,\
-        "change":3,"updated_at":\(Self.time)}
+        "change":"3","updated_at":\(Self.time)}
         """
     private static let page = """
         {"files":[\(Self.file)],"interrupted":["d:4"],"indexing":[],"unavailable":["e"],\
-        "digest":"00ff","folder":{"change":3},"next_cursor":null}
+        "digest":"00ff","folder":{"change":"3"},"next_cursor":null}
         """
     private static let feed = """
         {"life":"l","cursor":"c","time":\(Self.time),"folder":\(Self.folder),"reset":false,\

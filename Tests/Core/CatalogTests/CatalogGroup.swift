@@ -12,6 +12,8 @@ final class CatalogGroup {
     let store = MemoryStore(families: CatalogFamilies.all)
     private(set) var index = LogIndex.zero
     private(set) var time = Timestamp(milliseconds: 1_000_000)
+    /// Draws the history IDs. Without it they are 0, so versions and item numbers are predictable.
+    var histories: SeededGenerator?
     private var nextSequence: [SessionID: UInt64] = [:]
 
     init(_ group: GroupID = GroupID(1)) { self.catalog = Catalog(group: group) }
@@ -50,7 +52,8 @@ final class CatalogGroup {
     func apply(_ commands: [CatalogCommand], at clock: Timestamp? = nil) throws -> Executed {
         self.index = self.index.next
         let executed = try self.catalog.execute(
-            commands, at: self.index, clock: clock ?? self.time, reading: self.store)
+            commands, at: self.index, clock: clock ?? self.time,
+            history: self.histories?.next() ?? 0, reading: self.store)
         try self.store.write(executed.batch, .unlogged)
         return executed
     }

@@ -179,20 +179,6 @@ import Wire
             try world.ask(ObjectQuery(key("2"), in: bucket, withManifest: true)) == .absent)
     }
 
-    @Test func `a cursor from an earlier drive of the same name requires a full listing`() throws {
-        let world = try DriveWorld()
-        func changes(_ created: Timestamp?) throws -> ItemChanges? {
-            try world.ask(
-                ItemChangesQuery(
-                    below: ItemPath(), since: VersionID(rawValue: .max), driveCreated: created,
-                    in: world.drive, for: ada)
-            ).found
-        }
-        let created = unwrap(try changes(nil)).driveCreated
-        #expect(try changes(created)?.isComplete == true)
-        #expect(try changes(created + .milliseconds(1))?.isComplete == false)
-    }
-
     @Test func `a cursor older than the tombstones requires a full listing`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))

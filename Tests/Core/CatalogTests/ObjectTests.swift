@@ -73,7 +73,7 @@ import Wire
         let version = VersionID(index: group.index, ordinal: 0)
         #expect(result == .stored(version, at: group.time))
         let head = ObjectHead(
-            version: version, manifest: ManifestID(rawValue: version.rawValue),
+            version: version, manifest: ManifestID(rawValue: version.position),
             isInline: true, sealedFor: photosVersion, size: 3, modified: group.time,
             etag: put.etag,
             sha256: put.sha256,

@@ -14,7 +14,7 @@ import Wire
             (.manifest(photos, ManifestID(rawValue: 4)), "02" + photosBytes + "0400000000000000"),
             (
                 AnyQuery(VersionQuery(.null, of: key("a"), in: photos, withManifest: false)),
-                "71" + photosBytes + keyBytes + "0000000000000000" + "00"
+                "71" + photosBytes + keyBytes + String(repeating: "00", count: 16) + "00"
             ),
         ]
         for (query, bytes) in golden { #expect(Hex.encode(query.encoded) == bytes) }

@@ -11,6 +11,8 @@ import Wire
     static let operations = [
         AnyCommand(SeedIncarnations(random: 7)),
         AnyCommand(RecordRestore(source: "monday", isFinished: false)), AnyCommand(Self.vacate),
+        AnyCommand(
+            MarkDrivesRestored(in: photosSlots, at: Timestamp(milliseconds: 5), from: photos)),
     ]
     static let queries = [AnyQuery(RestoreQuery()), AnyQuery(VacancyQuery(Self.vacate))]
 
@@ -146,7 +148,8 @@ import Wire
         return world
     }
 
-    @Test func `a drive gets a new life, and IDs that the old cluster cannot have issued`() throws {
+    @Test func `a drive gets a new life, and change numbers above those of the old cluster`() throws
+    {
         let old = try self.worldWithFolder()
         let new = try DriveWorld(try self.restored(old.group))
         #expect(try new.item(path("plans")) == old.item(path("plans")))
@@ -157,8 +160,7 @@ import Wire
         let lost = try old.change(old.makeFolder(path("later"))).item
         let next = try new.change(new.makeFolder(path("later"))).item
         // The backup is 8,000 seconds old.
-        #expect(next.number.rawValue > lost.number.rawValue + 80_000_000)
-        #expect(next.change.rawValue > lost.change.rawValue + 80_000_000 << 16)
+        #expect(next.change.position > lost.change.position + 80_000_000 << 16)
     }
 
     @Test func `only referenced chunks are restored, with their new holders`() throws {

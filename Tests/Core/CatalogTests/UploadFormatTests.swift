@@ -9,7 +9,8 @@ import Wire
     @Test func `the encoding of upload rows is stable`() {
         let opened: [String] = [
             // format, ID, key, bucket's version, opened
-            "01", "0500000000000000", "01000000", "75", "0600000000000000", "0700000000000000",
+            "01", "0500000000000000", "01000000", "75", "06000000000000000000000000000000",
+            "0700000000000000",
             // content type, no headers, no metadata
             "01", "01000000", "74", "00000000", "00000000",
             // CRC-32 of the full object, not implicit
@@ -19,7 +20,7 @@ import Wire
         let progress = "01" + "0800000000000000" + "0900000000000000"
         #expect(Hex.encode(UploadTests.progress.encoded) == progress)
         let completed: [String] = [
-            "01", "01000000", "75", "0100000000000000", "0200000000000000",
+            "01", "01000000", "75", "01000000000000000000000000000000", "0200000000000000",
             // size, ETag, no SHA-256, no checksums
             "0300000000000000", "01000000", "65", "00", "00000000",
         ]
@@ -133,7 +134,7 @@ import Wire
             oldestSealed: Timestamp(milliseconds: 4), deduplication: Deduplication(shared: [0]))
         let expected: [String] = [
             // layout, bucket's version, when the oldest was sealed
-            "0200000000000000", "0300000000000000", "01", "0400000000000000",
+            "0200000000000000", "03000000000000000000000000000000", "01", "0400000000000000",
             // format, chunks, one: name, plain and sealed length, no holders
             "01", "02", "01000000", "0900000000000000", "0100000000000000", "64000000", "74000000",
             "00",

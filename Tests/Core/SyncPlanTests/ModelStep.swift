@@ -113,7 +113,9 @@ struct ModelStep {
             if tree.children(of: number).isEmpty { tree.delete(number) }
         case .delete:
             guard
-                !self.entry.isFolder || tree.items[number]?.change == self.entry.remoteStamp?.change
+                !self.entry.isFolder
+                    || tree.items[number].map({ UInt128($0.change) })
+                        == self.entry.remoteStamp?.change
             else { return nil }
             tree.delete(number)
         default:

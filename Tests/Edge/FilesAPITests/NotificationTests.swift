@@ -20,7 +20,7 @@ import Testing
         // Short, unmasked text frames (RFC 6455 §5.2).
         while frames.popFirst() == 0x81, let count = frames.popFirst().map(Int.init) {
             let message = JSONValue(Array(frames.prefix(count))) ?? .null
-            expectTrue(UInt64(message.string("change")) != nil)
+            expectTrue(UInt128(message.string("change")) != nil)
             ids.append(message.string("id"))
             frames = frames.dropFirst(count)
         }

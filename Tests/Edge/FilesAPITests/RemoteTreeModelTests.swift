@@ -14,7 +14,7 @@ private struct RandomWriter {
     private var random: SeededGenerator
     private var trash: [UInt64] = []
     /// The folder's contents, by its change number.
-    private(set) var history: [UInt64: [RemoteItem]] = [:]
+    private(set) var history: [UInt128: [RemoteItem]] = [:]
 
     init(_ user: APIClient, root: RemoteFolder, top: UInt64, seed: UInt64) async throws {
         self.user = user

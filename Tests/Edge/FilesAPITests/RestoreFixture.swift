@@ -146,7 +146,8 @@ struct RestoreFixture: Sendable {
                 ?? response.body.sha256
             return response
         }
-        for target in ["users", "teams", "teams/crew", "shares/with-me", "content/ben:3"] {
+        let notes = try await ben.id("ben/docs/notes")
+        for target in ["users", "teams", "teams/crew", "shares/with-me", "content/\(notes)"] {
             try await get(target, ada)
         }
         for target in ["access-keys", "shares/with-me", "shares/by-me", "search?q=notes"] {

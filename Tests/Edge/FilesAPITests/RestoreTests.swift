@@ -118,7 +118,7 @@ import Testing
         try await ben.get("changes?life=\(life.token)")
         let next = try await ben.put("ben/next", "next")
         try await ben.expect(404, "GET files/\(past.lost.string("id"))")
-        let changes = [past.lost, next].compactMap { UInt64($0.string("change")) }
+        let changes = [past.lost, next].compactMap { UInt128($0.string("change")) }
         expectTrue(changes.count == 2 && changes[0] < changes[1])
     }
 

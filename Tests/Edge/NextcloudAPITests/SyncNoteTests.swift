@@ -14,12 +14,12 @@ import Wire
 
     private static func folder(_ number: UInt64, revision: UInt64 = 1, change: UInt64) -> State {
         State(
-            ItemNumber(rawValue: number), revision: VersionID(rawValue: revision),
-            change: VersionID(rawValue: change), isFolder: true)
+            ItemNumber(rawValue: number), revision: VersionID(position: revision),
+            change: VersionID(position: change), isFolder: true)
     }
 
     private static func file(revision: UInt64) -> State {
-        let revision = VersionID(rawValue: revision)
+        let revision = VersionID(position: revision)
         return State(ItemNumber(rawValue: 4), revision: revision, change: revision, isFolder: false)
     }
 
@@ -118,7 +118,7 @@ import Wire
 
     @Test func `a delayed transfer doesn't vouch for a folder that the next run lists`() {
         self.list(self.root)
-        let old = VersionID(rawValue: 1)
+        let old = VersionID(position: 1)
         self.transfer(State(ItemNumber(rawValue: 5), revision: old, change: old, isFolder: false))
         self.list(self.outer, self.inner)
         #expect(self.takesLast(self.outer, self.inner, Self.file(revision: 9)) == false)
@@ -216,7 +216,7 @@ import Wire
 
     @Test func `an upload shows that the device has the older files beside it`() {
         self.list(self.root)
-        let sent = VersionID(rawValue: 11)
+        let sent = VersionID(position: 11)
         self.transfer(State(ItemNumber(rawValue: 5), revision: sent, change: sent, isFolder: false))
         let (outer, inner) = (Self.folder(2, change: 11), Self.folder(3, change: 11))
         self.list(Self.folder(1, change: 11), outer, inner)

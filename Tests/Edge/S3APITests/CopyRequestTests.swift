@@ -25,8 +25,8 @@ import Testing
     private static func head(tag: String = "abc", modified: Int64 = 1_000_000) throws -> ObjectHead
     {
         ObjectHead(
-            version: VersionID(rawValue: 1), manifest: ManifestID(rawValue: 1), isInline: false,
-            sealedFor: VersionID(rawValue: 1), size: 1, modified: Timestamp(milliseconds: modified),
+            version: VersionID(position: 1), manifest: ManifestID(rawValue: 1), isInline: false,
+            sealedFor: VersionID(position: 1), size: 1, modified: Timestamp(milliseconds: modified),
             etag: try #require(ObjectETag(tag)), sha256: nil, checksums: [],
             attributes: ObjectAttributes())
     }
@@ -47,7 +47,7 @@ import Testing
     @Test func `an older version may be copied onto its own key`() throws {
         let name = try Self.name("photos", "a")
         for (text, version) in [
-            ("null", .null), ("18000", .number(VersionID(rawValue: 0x18000))),
+            ("null", .null), ("180000000000000000000", .number(VersionID(position: 0x18000))),
         ] as [(String, VersionName)] {
             let copy = try Self.read(
                 [("x-amz-copy-source", "photos/a?versionId=\(text)")], to: name)
@@ -137,7 +137,7 @@ import Testing
 
     @Test func `the response has the documented format`() throws {
         let copied = CopiedObject(
-            version: VersionID(rawValue: 1), modified: Timestamp(milliseconds: 0),
+            version: VersionID(position: 1), modified: Timestamp(milliseconds: 0),
             etag: try #require(ObjectETag("abc-2")),
             checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4], partCount: 2)],
             sizeBytes: 5)

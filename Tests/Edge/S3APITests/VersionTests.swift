@@ -6,7 +6,7 @@ import S3API
 import Testing
 
 @Suite struct VersionTests {
-    private static let number = VersionName.number(VersionID(rawValue: 0x18000))
+    private static let number = VersionName.number(VersionID(position: 0x18000))
 
     private static func request(
         _ query: String
@@ -15,8 +15,9 @@ import Testing
     }
 
     @Test(arguments: [
-        ("null", VersionName.null), ("18000", number), ("7", nil), ("", nil), ("018000", nil),
-        ("+18000", nil), ("1F8000", nil), ("NULL", nil),
+        ("null", VersionName.null), ("180000000000000000000", number), ("7", nil), ("", nil),
+        ("0180000000000000000000", nil),
+        ("+180000000000000000000", nil), ("1F80000000000000000000", nil), ("NULL", nil),
     ])
     func `a version ID has one canonical form`(text: String, name: VersionName?) {
         #expect(VersionName(text) == name)
@@ -26,11 +27,11 @@ import Testing
     @Test func `ListObjectVersions matches the golden response`() throws {
         let key = try #require(ObjectKey("a b"))
         let object = ListedObject(
-            key: key, version: VersionID(rawValue: 1), size: 43,
+            key: key, version: VersionID(position: 1), size: 43,
             modified: Timestamp(milliseconds: 1_369_353_600_000),
             etag: try #require(ObjectETag("9e107d9d372bb6826bd81d3542a419d6")), checksums: [])
         let marker = ListedVersion.Content.deleteMarker(
-            key, VersionID(rawValue: 0x18000), at: Timestamp(milliseconds: 1_369_353_601_000))
+            key, VersionID(position: 0x18000), at: Timestamp(milliseconds: 1_369_353_601_000))
         let page = VersionPage(
             entries: [
                 ListedVersion(isLatest: true, content: marker),
@@ -47,7 +48,7 @@ import Testing
                 </Name><Prefix></Prefix><KeyMarker>a</KeyMarker><VersionIdMarker></VersionIdMarker>\
                 <NextKeyMarker>a%20b</NextKeyMarker><NextVersionIdMarker>null</NextVersionIdMarker>\
                 <MaxKeys>3</MaxKeys><Delimiter>/</Delimiter><EncodingType>url</EncodingType>\
-                <IsTruncated>true</IsTruncated><DeleteMarker><Key>a%20b</Key><VersionId>18000\
+                <IsTruncated>true</IsTruncated><DeleteMarker><Key>a%20b</Key><VersionId>180000000000000000000\
                 </VersionId><IsLatest>true</IsLatest><LastModified>2013-05-24T00:00:01.000Z\
                 </LastModified><Owner><ID>ada</ID><DisplayName>ada</DisplayName></Owner>\
                 </DeleteMarker><Version><Key>a%20b</Key><VersionId>null</VersionId><IsLatest>false\

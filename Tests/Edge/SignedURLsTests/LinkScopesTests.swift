@@ -60,7 +60,7 @@ struct LinkScopesTests {
                 state.bucket = state.bucket.map { bucket in
                     LinkScopesTests.bucket(
                         BucketLinks(
-                            epoch: bucket.links.epoch, revision: VersionID(rawValue: version),
+                            epoch: bucket.links.epoch, revision: VersionID(position: version),
                             revokedCount: UInt32(numbers.count)))
                 }
             }
@@ -75,7 +75,7 @@ struct LinkScopesTests {
     fileprivate static func bucket(_ links: BucketLinks? = nil) -> Bucket {
         guard let owner = OwnerID("ann") else { brokenInvariant("a name of an owner") }
         return Bucket(
-            name: Self.name, version: VersionID(rawValue: 1 << 16), owner: owner,
+            name: Self.name, version: VersionID(position: 1 << 16), owner: owner,
             created: Timestamp(milliseconds: 0), wrappedKey: [], links: links)
     }
 

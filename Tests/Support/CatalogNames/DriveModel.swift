@@ -51,6 +51,13 @@ package struct DriveModel: Sendable {
         }
     }
 
+    /// Gives an item the number that a cluster has drawn for it.
+    package mutating func renumber(_ old: ItemNumber, as new: ItemNumber) {
+        let node = self.nodes.removeValue(forKey: old)
+        self.nodes[new] = node
+        for child in self.children(of: old) { self.nodes[child]?.folder = new }
+    }
+
     /// The size of each file, by path.
     package var fileSizes: [String: UInt64] { self.fileSizes(in: .root, "") }
 

@@ -15,9 +15,10 @@ extension Catalog {
     /// Evaluates commands, and applies the encoded entry. The caller writes the batch.
     package func execute(
         _ commands: [CatalogCommand], at index: LogIndex, clock: Timestamp,
-        reading state: any OrderedReader
+        history: UInt64 = 0, reading state: any OrderedReader
     ) throws(StoreError) -> Executed {
-        let evaluation = try self.evaluate([commands], at: index, clock: clock, reading: state)
+        let evaluation = try self.evaluate(
+            [commands], at: index, clock: clock, history: history, reading: state)
         let applied = try self.apply(
             payload: evaluation.payload, at: index, term: Term(1), reading: state)
         return Executed(

@@ -180,7 +180,7 @@ private final class DriveFixture {
         switch await self.perform(operation, through: try self.machine(&random)) {
         case .success(nil):
             try #require(expected == nil, "\(operation)")
-            self.model = next
+            try await self.adopt(next)
         case .success(let refusal?): try #require(expected == refusal, "\(operation)")
         case .failure, nil:
             // The outcome is unknown. Wait until it can no longer change, and then look it up.
@@ -188,8 +188,29 @@ private final class DriveFixture {
             let state = try await self.state()
             if state != State(self.model) {
                 try #require(state == State(next), "\(operation)")
-                self.model = next
+                try await self.adopt(next)
             }
+        }
+    }
+
+    /// Replaces the model, and looks up the numbers of its new items.
+    private func adopt(_ next: DriveModel) async throws {
+        let created = next.numbers.filter { self.model.nodes[$0] == nil }
+        self.model = next
+        for number in created {
+            let (node, user) = (self.model.nodes[number], self.user)
+            let path = ItemPath(from: try #require(node?.folder), [try #require(node?.name)])
+            let found: ItemNumber = try await self.testbed.retry {
+                guard let machine = self.testbed.cluster.running.last else { return nil }
+                return await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+                    do throws(DriveError) {
+                        return try await DriveAccess(access).find(
+                            path, in: user.drive, for: user, deadline: deadline
+                        ).item.number
+                    } catch { throw .unavailable("\(error)") }
+                }
+            }
+            self.model.renumber(number, as: found)
         }
     }
 

@@ -6,14 +6,14 @@ package struct FolderState: Equatable, Sendable {
     /// The position in the change feed.
     package var cursor: String
     /// The number of the last change to the folder or to anything below it.
-    package var change: UInt64
+    package var change: UInt128
     package var totals: FolderTotals
     package var isWritable: Bool
     /// The edge's clock when it answered.
     package var serverTime: Timestamp
 
     package init(
-        cursor: String, change: UInt64, totals: FolderTotals, isWritable: Bool,
+        cursor: String, change: UInt128, totals: FolderTotals, isWritable: Bool,
         serverTime: Timestamp
     ) {
         self.cursor = cursor
@@ -29,7 +29,7 @@ package enum ChangePass: Equatable, Sendable {
     case changes([RemoteEvent], FolderState)
     /// The history is the same, but the cursor is too old. The caller must list the folder again.
     case expired
-    /// The drive was restored from a backup, so the cursor's history is lost.
+    /// The server doesn't have the cursor's history: it was restored, or has forgotten it.
     case restored
 }
 
@@ -46,6 +46,8 @@ extension RemoteFolder {
     private static let maxFeedItems = 1_000
     /// How often `changes` lists new folders and reads the feed again before it gives up.
     private static let maxRounds = 16
+    /// The API's limit for `seen`.
+    private static let maxSeen = 64
 
     /// Returns the changes that turn the tree at `cursor` into the tree at the returned state,
     /// exactly, and including each folder's `change`. It sees all writes that preceded the call.
@@ -53,20 +55,25 @@ extension RemoteFolder {
     /// There is one event per item: first the changed ones, each after its parent, then those that
     /// left. The caller may never have seen one of the latter.
     ///
-    /// - Parameter isKnown: Returns whether a folder is in the caller's tree at `cursor`. The
-    ///   contents of the others are included.
+    /// - Parameters:
+    ///   - seen: Recent change numbers that the caller relies on although `cursor` may precede
+    ///     them, such as those of its writes. The last `maxSeen` must be in the drive's history.
+    ///   - isKnown: Returns whether a folder is in the caller's tree at `cursor`. The contents of
+    ///     the others are included.
     /// - Throws: `.refused` with 404 if the folder is in the trash or no longer accessible, and
     ///   `.changedWhileRead` if folders keep being moved in.
     package func changes(
-        since cursor: String, isKnown: (UInt64) async -> Bool
+        since cursor: String, seen: [UInt128] = [], isKnown: (UInt64) async -> Bool
     ) async throws(FileClientError) -> ChangePass {
         let start = FeedCursor(cursor)
+        var seen = seen
         var listed = ListedFolders(incomplete: Set(start.incomplete))
         do throws(FileClientError) {
             for _ in 0..<Self.maxRounds {
                 // Each round starts from the same cursor, and so also repairs the earlier listings.
                 // A later cursor would miss what happened to a folder while it was outside.
-                guard let (reported, state) = try await self.pass(since: start.position) else {
+                guard let (reported, state) = try await self.pass(since: start.position, seen)
+                else {
                     return .expired
                 }
                 let missing = await listed.foldersToList(in: reported, below: self.number, isKnown)
@@ -74,8 +81,9 @@ extension RemoteFolder {
                     let all = listed.items.merging(reported)
                     return .changes(all.events(below: self.number), state)
                 }
+                seen.append(state.change)
                 for folder in missing where !listed.isComplete(folder) {
-                    try await self.list(folder, into: &listed)
+                    seen += try await self.list(folder, into: &listed).filter { $0 > state.change }
                 }
             }
         } catch {
@@ -87,28 +95,34 @@ extension RemoteFolder {
         throw .changedWhileRead(RemotePath(bucket: self.id(self.number)))
     }
 
+    /// Returns the newest change number on each page.
     private func list(
         _ folder: UInt64, into listed: inout ListedFolders
-    ) async throws(FileClientError) {
-        var items: [RemoteItem] = []
+    ) async throws(FileClientError) -> [UInt128] {
+        var (items, newest) = ([RemoteItem](), [UInt128]())
         do throws(FileClientError) {
-            let interrupted = try await self.list(folder) { items += $0 }
+            let interrupted = try await self.list(folder) { page in
+                items += page
+                newest.append(page.map(\.change).max() ?? 0)
+            }
             listed.add(items, below: folder, interrupted: interrupted)
         } catch {
             // The folder has just left, which the next round reports.
             guard error.isNotFound else { throw error }
         }
+        return newest
     }
 
     /// Reads the feed to its end. Returns `nil` if the cursor has expired.
     private func pass(
-        since cursor: String
+        since cursor: String, _ seen: [UInt128]
     ) async throws(FileClientError) -> (EventSet, FolderState)? {
         var events = EventSet()
         var cursor = cursor
         let query = [
             ("ancestors", "true"), ("fields", RemoteItem.fields + ",files,folders"),
             ("limit", "\(min(self.pageItems, Self.maxFeedItems))"),
+            ("seen", seen.suffix(Self.maxSeen).map { "\($0)" }.joined(separator: ",")),
         ]
         while true {
             let (page, state) = try await self.feed(query + [("since", cursor)])
@@ -136,7 +150,7 @@ extension RemoteFolder {
         let id = self.id(self.number)
         let page = try await self.get(["changes"], [("folder", id)] + query)
         guard let cursor = page["cursor"]?.text, let folder = page["folder"],
-            let change = folder["change"].flatMap(DriveFile.size),
+            let change = folder["change"]?.text.flatMap({ UInt128($0) }),
             let totals = FolderTotals(folder), let time = DriveFile.time(page["time"]?.text)
         else { throw self.malformedResponse }
         guard folder["status"] != .text("deleted") else { throw .inTrash(id) }

@@ -24,15 +24,15 @@ extension RemoteFolder {
 
     /// Returns the digest of everything below the folder and the folder's change number, or `nil`
     /// if it changed between two pages.
-    package func digest() async throws(FileClientError) -> (digest: TreeDigest, change: UInt64)? {
+    package func digest() async throws(FileClientError) -> (digest: TreeDigest, change: UInt128)? {
         var digest = TreeDigest()
-        var changes: Set<UInt64> = []
+        var changes: Set<UInt128> = []
         // These pages are small whatever their number of items.
         let limit = min(2 * self.pageItems, Self.maxPageItems)
         try await self.pages(below: self.number, [("digest", "true"), ("limit", "\(limit)")]) {
             (page) throws(FileClientError) in
             guard let part = page["digest"]?.text.flatMap({ Hex.decode($0) }),
-                let change = page["folder"]?["change"].flatMap(DriveFile.size)
+                let change = page["folder"]?["change"]?.text.flatMap({ UInt128($0) })
             else { throw self.malformedResponse }
             digest.add(digest: part)
             changes.insert(change)

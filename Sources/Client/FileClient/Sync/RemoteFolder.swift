@@ -12,8 +12,8 @@ package struct RemoteFolder: Sendable {
     package let drive: String
     /// The folder's item number.
     package let number: UInt64
-    /// An opaque token that changes when the drive is restored from a backup, which reuses item
-    /// numbers. A write that sends an outdated one is refused with `drive-restored`.
+    /// An opaque token that changes when the drive is restored from a backup, or marked as
+    /// restored. A write that sends an outdated one is refused with `drive-restored`.
     package let life: String
     /// The maximum number of items to request per page.
     package var pageItems = 5_000

@@ -156,6 +156,7 @@ final class Evaluator {
             position: position, since: meta.environment.now, proposals: proposals)
         let (state, unapplied) = (driver.state, driver.replica.unappliedEntries)
         let (requests, overlay) = (proposals.map(\.request), self.overlay)
+        let history = meta.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
         meta.loop.spawn {
             do throws(StoreError) {
                 let outcome = try await meta.environment.blocking(.metadata) {
@@ -166,7 +167,7 @@ final class Evaluator {
                     }
                     let evaluation = try state.catalog.evaluate(
                         requests.map { $0.commands.map { CatalogCommand(reading: $0[...]) } },
-                        at: position.index, clock: clock, reading: reader)
+                        at: position.index, clock: clock, history: history, reading: reader)
                     return Outcome(evaluation: evaluation, overlay: overlay)
                 }
                 meta.post(.evaluated(state.group, outcome))

@@ -5,7 +5,7 @@ internal import Wire
 /// A drive's frequently changing state, which any change to its tree may update. The drive's key
 /// and owner are in its bucket row, which edges cache.
 package struct Drive: Equatable, Sendable {
-    /// The number of the next item to be created.
+    /// A counter, which is added to a log entry's history ID to give the next item's number.
     var nextItem = ItemNumber(rawValue: ItemNumber.root.rawValue + 1)
     /// The quota in bytes for current files, or `nil` if it is unlimited. Trash and old versions
     /// may use the same amount again.

@@ -253,7 +253,7 @@ extension CatalogKeys {
 
     /// Returns the keys of the versions of the same file that are older than the one at `key`.
     static func fileVersions(after key: [UInt8]) -> KeyRange {
-        KeyRange(start: key + [0], end: KeyRange(prefix: Array(key.dropLast(8))).end)
+        KeyRange(start: key + [0], end: KeyRange(prefix: Array(key.dropLast(16))).end)
     }
 
     static func history(of drive: BucketName) -> [UInt8] {
@@ -315,7 +315,7 @@ extension CatalogKeys {
         Self.key(.audit) {
             $0.write(bucketPrefix: drive)
             $0.writeDescending(time.milliseconds)
-            $0.writeDescending(version.rawValue)
+            $0.writeDescending(version.position)
             $0.write(ordinal)
         }
     }

@@ -112,7 +112,7 @@ extension DriveTree {
         // An attacker has taken the numbers, so that a refusal would show that the name exists.
         // The command's log position differs with every attempt.
         for attempt in 0..<Self.maxNameAttempts {
-            if let found = try variant(self.entry.version.rawValue &+ attempt) { return found }
+            if let found = try variant(self.entry.version.position &+ attempt) { return found }
         }
         throw self.abort(.nameTaken)
     }

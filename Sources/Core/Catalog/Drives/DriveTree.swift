@@ -16,6 +16,8 @@ final class DriveTree {
     private var isChanged = false
     private let folders: ChangedFolders
     private let grants: GrantCache
+    /// The entries that are no longer the newest change of some folder. See `HistoryIDRows`.
+    private var superseded: Set<VersionID> = []
     /// The remainder of this entry's row budget for `HistoryAllowance`.
     var evictionRowsLeft = HistoryAllowance.maxRowsPerEntry
 
@@ -137,6 +139,9 @@ final class DriveTree {
     func finish() throws(StoreError) {
         try self.allowance.evict(toFit: 0)
         self.writeFolders()
+        for change in exchange(&self.superseded, with: []).sorted() {
+            try HistoryIDRows.keep(change, in: self.name, self.entry)
+        }
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
         self.isChanged = false
         guard self.isDriveChanged else { return }
@@ -178,6 +183,9 @@ final class DriveTree {
     private func writeRows(_ item: Item, _ before: Item?) {
         self.isChanged = true
         let (entry, rows) = (self.entry, CatalogFamilies.rows)
+        if let before, item.isFolder, before.change.entry != item.change.entry || !item.isPresent {
+            self.superseded.insert(before.change.firstOfEntry)
+        }
         let location = item.location
         if before?.location != location {
             if let before { entry.delete(rows, CatalogKeys.item(before.location, in: self.name)) }
@@ -239,10 +247,11 @@ final class DriveTree {
         return marked.reversed()
     }
 
+    /// Returns a random number. Those of one entry are consecutive, so their rows are adjacent.
     func allocateNumber() -> ItemNumber {
         let number = self.drive.nextItem
         self.drive.nextItem = ItemNumber(rawValue: number.rawValue + 1)
-        return number
+        return ItemNumber(random: self.entry.version.history &+ number.rawValue)
     }
 
     /// Creates an item in the last of `folders`, and returns it with the updated folders.
@@ -253,7 +262,10 @@ final class DriveTree {
         number: ItemNumber? = nil
     ) throws(StoreError) -> (item: Item, folders: [Item]) {
         guard let folder = folders.last else { brokenInvariant("a new item needs a parent folder") }
-        let number = number ?? self.allocateNumber()
+        var number = number ?? self.allocateNumber()
+        while try self.view.location(of: number) != nil {
+            number = ItemNumber(random: self.entry.randomNumber())
+        }
         let item = Item(
             number, in: folder.number, name, at: self.entry.now, by: user, self.entry.version,
             content)

@@ -169,16 +169,16 @@ package struct DriveView {
         // The root never moves, so its location needs no lookup.
         if number == .root { return try self.item(at: .child(of: .none, key: [])) }
         if let folder = try self.folders?.presentFolder(number) { return folder }
-        let key = CatalogKeys.itemLocation(number, in: self.name)
-        guard let location = try self.view.row(CatalogFamilies.rows, key, as: ItemLocation.self)
-        else {
-            return nil
-        }
+        guard let location = try self.location(of: number) else { return nil }
         if case .purged = location { return nil }
         guard let item = try self.item(at: location) else {
             throw .corrupt("item \(number) of drive \(self.name) is missing from its location")
         }
         return item
+    }
+
+    func location(of number: ItemNumber) throws(StoreError) -> ItemLocation? {
+        try self.view.row(CatalogFamilies.rows, CatalogKeys.itemLocation(number, in: self.name))
     }
 
     func item(at location: ItemLocation) throws(StoreError) -> Item? {

@@ -53,7 +53,7 @@ package struct FenceWriter: Command {
         }
         let key = FenceRows.key(of: self.subject.user, in: self.drive)
         let others = try entry.view.row(CatalogFamilies.rows, key, as: Fences.self)?.tokens ?? []
-        let token = FencingToken(writer: self.writer, epoch: entry.version.rawValue)
+        let token = FencingToken(writer: self.writer, epoch: entry.version.position)
         let fences = Fences(
             tokens: (others.filter { $0.writer != self.writer } + [token]).suffix(Fences.maxTokens),
             expires: entry.now + Fences.lifetime)

@@ -20,9 +20,12 @@ package struct ImportedVersion: Equatable, Sendable {
     }
 
     /// The version's ID in the new drive. It is lower than any ID from a log entry, so it sorts
-    /// before the file's content. It depends only on the rank, so a resumed move adds no
+    /// before the file's content. It depends only on the original, so a resumed move adds no
     /// duplicates.
-    private var id: VersionID { VersionID(rawValue: UInt64(UInt16.max - self.rank)) }
+    private var id: VersionID {
+        let history = self.original.file.head.version.history
+        return VersionID(position: UInt64(UInt16.max - self.rank), history: history)
+    }
 
     /// Returns why the version can't be added to the file, or `nil` if it can. An import never
     /// evicts anything.

@@ -18,8 +18,10 @@ package struct ItemChangesQuery: Query {
     package let subject: Subject
     package let folder: ItemPath
     package let since: VersionID
-    /// `ItemChanges.driveCreated` from an earlier result, or `nil` if the client has none.
-    package let driveCreated: Timestamp?
+    /// Up to `maxSeen` changes that the client relies on. Unless all are from the drive's history,
+    /// the result is `.noSuchBucket`.
+    package let seen: [VersionID]
+    package static let maxSeen = 66
     /// The previous page's `next`, or empty for the first page.
     package let start: [ChangePosition]
     /// At most `CatalogLimits.listPage`.
@@ -28,7 +30,7 @@ package struct ItemChangesQuery: Query {
     package let includesAncestors: Bool
 
     package init(
-        below folder: ItemPath, since: VersionID, driveCreated: Timestamp? = nil,
+        below folder: ItemPath, since: VersionID, seen: [VersionID] = [],
         in drive: BucketName,
         for subject: some SubjectConvertible, start: [ChangePosition] = [],
         limit: Int = CatalogLimits.listPage, includesAncestors: Bool = false
@@ -37,7 +39,7 @@ package struct ItemChangesQuery: Query {
         self.subject = subject.subject
         self.folder = folder
         self.since = since
-        self.driveCreated = driveCreated
+        self.seen = seen
         self.start = start
         self.limit = limit
         self.includesAncestors = includesAncestors
@@ -50,22 +52,27 @@ package struct ItemChangesQuery: Query {
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ItemChanges> {
         let drive = view.drive(self.drive)
-        guard let owner = try drive.owner(), let row = try drive.row() else {
+        guard let bucket = try view.bucket(self.drive), let row = try drive.row() else {
             return .noSuchBucket
         }
         let found = try drive.find(self.folder)
+        // This comes first, since the lost history may have created or shared the folder. An
+        // ancestor may be purged before the folder is.
+        let folders = found.items + [try drive.item(self.folder.start)].compactMap { $0 }
+        for change in self.seen where try !HistoryIDRows.contains(change, in: drive, or: folders) {
+            return .noSuchBucket
+        }
         guard let folder = found.item, folder.isFolder,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
+            let access = try drive.access(of: self.subject, to: found.items, ownedBy: bucket.owner),
             found.isVisible(with: access)
         else { return .absent }
         // Changes from before the user got access are hidden.
         let first = max(row.changeHorizon, access.since?.change ?? row.changeHorizon)
         // The last change to a quiet folder may be older than that.
         let hasHistory = self.since >= min(first, folder.change)
-        let driveCreated = (found.folders.first ?? folder).created
         var changes = ItemChanges(
-            folder: LocatedItem(folder, in: found.folders, for: access), driveCreated: driveCreated,
-            isComplete: hasHistory && self.driveCreated ?? driveCreated == driveCreated)
+            folder: LocatedItem(folder, in: found.folders, for: access),
+            driveCreated: bucket.created, isComplete: hasHistory)
         guard changes.isComplete else { return .found(changes) }
         let steps = try drive.validDepth(self.start.lazy.map(\.folder), from: folder.number)
         var walk = ChangeWalk(
@@ -89,8 +96,7 @@ package struct ItemChangesQuery: Query {
 package struct ItemChanges: Equatable, Sendable {
     /// The folder's current state. After the last page, its change number is the next `since`.
     package let folder: LocatedItem
-    /// When the drive was created. A drive restored from a backup has the same name but a new
-    /// creation time, and older change numbers are meaningless in it.
+    /// The drive's restore generation: when it was created, or last marked as restored.
     package let driveCreated: Timestamp
     /// Whether all changes after `since` are available. If not, the client must list the whole tree
     /// again.
@@ -242,7 +248,7 @@ extension ItemChangesQuery: WireMessage {
         writer.write(self.subject)
         writer.write(self.folder)
         writer.write(self.since.rawValue)
-        writer.writeOptional(self.driveCreated) { $0.write($1) }
+        writer.writeArray(self.seen) { $0.write($1.rawValue) }
         writer.writeMessages(self.start)
         writer.write(UInt32(self.limit))
         writer.write(self.includesAncestors)
@@ -253,11 +259,11 @@ extension ItemChangesQuery: WireMessage {
         let subject = try Subject(from: &reader)
         let folder = try ItemPath(from: &reader)
         let since = VersionID(rawValue: try reader.read())
-        let driveCreated = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.readTimestamp()
+        let seen = try reader.readArray(field: "seen", limit: Self.maxSeen) {
+            (reader) throws(FormatError) in VersionID(rawValue: try reader.read())
         }
         self.init(
-            below: folder, since: since, driveCreated: driveCreated, in: drive, for: subject,
+            below: folder, since: since, seen: seen, in: drive, for: subject,
             start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth),
             limit: try reader.readPageLimit(CatalogLimits.listPage),
             includesAncestors: try reader.readBool())

@@ -1,12 +1,17 @@
 package import Primitives
 internal import Wire
 
-/// The ID of a file or folder within its drive. It never changes and is never reused.
+/// The ID of a file or folder within its drive. It is random, and never changes.
 package struct ItemNumber: RawRepresentable, Hashable, Comparable, Sendable,
     CustomStringConvertible
 {
     package let rawValue: UInt64
     package init(rawValue: UInt64) { self.rawValue = rawValue }
+
+    /// Few enough for JavaScript's numbers, and for a Nextcloud file ID to name the drive too.
+    package static let bits: UInt64 = 40
+
+    init(random: UInt64) { self.rawValue = max(random % (1 << Self.bits), Self.root.rawValue + 1) }
 
     /// The drive's root folder.
     package static let root = ItemNumber(rawValue: 1)

@@ -32,16 +32,18 @@ package struct Catalog: Sendable {
     ///   - proposals: Lists of commands. Those of one list share an entry.
     ///   - index: The index at which the entry must be appended.
     ///   - clock: The leader's time.
+    ///   - history: The entry's history ID, which a leader must draw at random.
     ///   - state: The state after the previous entry, which need not be committed.
     /// - Throws: `StoreError` if the store fails. Refusals are results, not errors.
     package func evaluate(
         _ proposals: [[CatalogCommand]], at index: LogIndex, clock: Timestamp,
-        reading state: any OrderedReader
+        history: UInt64 = 0, reading state: any OrderedReader
     ) throws(StoreError) -> Evaluation {
         let reader = MeteredReader(over: state)
         // Log time never decreases, even if a new leader's clock is behind its predecessor's.
         let time = max(clock, try CatalogView(reader).applied()?.time ?? clock)
-        let start = OpenEntry.Savepoint(of: self.group, at: index, time: time, over: reader)
+        let start = OpenEntry.Savepoint(
+            of: self.group, at: index, time: time, history: history, over: reader)
         var count = proposals.count
         while true {
             let commands = Array(proposals[..<count].joined())

@@ -85,6 +85,7 @@ package enum CatalogKeys {
         case accountPolicy = 0x84
         case uploadReceipt = 0x74
         case fences = 0x75
+        case historyID = 0x76
         case fileByContent = 0x78
         case bucketUsage = 0x7b
         case bucketCharges = 0x7c

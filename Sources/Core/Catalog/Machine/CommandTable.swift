@@ -106,6 +106,7 @@ package enum CommandTable {
         RecordAudit.self,
         StoreThumbnail.self,
         FenceWriter.self,
+        MarkDrivesRestored.self,
         ExtendAllowance.self,
 
         // Locks.

@@ -42,6 +42,7 @@ package final class OpenEntry {
         var results: [CommandResult] = []
         var invalidations: [Invalidation] = []
         var sessionHits = 0
+        var random: SeededGenerator
     }
 
     /// The state after a prefix of an entry's commands, with nothing cached.
@@ -49,16 +50,21 @@ package final class OpenEntry {
         fileprivate let group: GroupID
         fileprivate let index: LogIndex
         fileprivate let time: Timestamp
+        fileprivate let history: UInt64
         /// The state before the entry.
         fileprivate let store: any OrderedReader
         /// The rows that those commands wrote, or `nil` at the start of the entry.
         fileprivate var written: OverlayReader?
         fileprivate var ordinal = -1
-        fileprivate var output = Output()
+        fileprivate var output: Output
 
-        init(of group: GroupID, at index: LogIndex, time: Timestamp, over store: any OrderedReader)
-        {
+        init(
+            of group: GroupID, at index: LogIndex, time: Timestamp, history: UInt64,
+            over store: any OrderedReader
+        ) {
             (self.group, self.index, self.time, self.store) = (group, index, time, store)
+            self.history = history
+            self.output = Output(random: SeededGenerator(seed: history ^ index.rawValue))
         }
     }
 
@@ -269,8 +275,13 @@ package final class OpenEntry {
 
     /// The version of whatever the current command creates. It is unique within the slot.
     var version: VersionID {
-        VersionID(index: self.index, ordinal: self.ordinal, base: self.versionBase)
+        VersionID(
+            index: self.index, ordinal: self.ordinal, base: self.versionBase,
+            history: self.base.history)
     }
+
+    /// Returns a new random number. It follows from the history ID, so it isn't secret.
+    func randomNumber() -> UInt64 { self.output.random.next() }
 
     /// Advances to the next version, for a command that creates several things. Check `hasVersions`
     /// first.

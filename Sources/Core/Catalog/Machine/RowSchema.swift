@@ -58,7 +58,7 @@ package enum RowSchema {
     private static func type(of kind: CatalogKeys.Kind) -> (any WireMessage.Type)? {
         switch kind {
         case .sessionCount, .incarnation, .maxNodeID, .nodesVersion: StoredCount.self
-        case .manifestReferences, .nullVersion: StoredCount.self
+        case .manifestReferences, .nullVersion, .historyID: StoredCount.self
         case .applied, .cluster, .layout, .groupTable, .masterKeys, .repairLedger, .node,
             .enrollment, .linkKey, .backupStatus, .backupLease, .session, .result, .slot,
             .slotImport, .slotDrop, .restore, .ownedSlots, .versionTable:

@@ -69,21 +69,33 @@ package struct SessionID: RawRepresentable, Hashable, Comparable, Sendable, Cust
     package var description: String { String(self.rawValue, radix: 16) }
 }
 
-/// The version of an object: the index of the log entry that created it, and the command's ordinal
-/// in that entry. Versions increase monotonically within a bucket.
+/// The version of an object: the index of the log entry that created it, the command's ordinal in
+/// that entry, and the entry's history ID. Versions increase monotonically within a bucket.
 package struct VersionID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible
 {
     package static let ordinalBits: UInt64 = 16
 
-    package let rawValue: UInt64
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
+    /// The index and the ordinal. A cluster that is restored from a snapshot repeats positions.
+    package let position: UInt64
+    /// The random number that the leader drew for the log entry.
+    package let history: UInt64
+
+    package init(position: UInt64, history: UInt64 = 0) {
+        (self.position, self.history) = (position, history)
+    }
+
+    package var rawValue: UInt128 { UInt128(self.position) << 64 | UInt128(self.history) }
+    package init(rawValue: UInt128) {
+        self.init(position: UInt64(rawValue >> 64), history: UInt64(truncatingIfNeeded: rawValue))
+    }
 
     /// Creates the version of a command.
     ///
     /// - Parameter base: An offset for the index, so that versions keep increasing after a slot has
     ///   moved to this group.
-    package init(index: LogIndex, ordinal: Int, base: UInt64 = 0) {
-        self.rawValue = (index.rawValue + base) << Self.ordinalBits | UInt64(ordinal)
+    package init(index: LogIndex, ordinal: Int, base: UInt64 = 0, history: UInt64 = 0) {
+        self.position = (index.rawValue + base) << Self.ordinalBits | UInt64(ordinal)
+        self.history = history
     }
 
     /// A flag above all ordinals: see `isNumbered`.
@@ -94,29 +106,35 @@ package struct VersionID: RawRepresentable, Hashable, Comparable, Sendable, Cust
 
     /// Whether the version was created with versioning enabled, so that clients refer to it by
     /// number. A key has at most one unnumbered version, which S3 calls `null`.
-    package var isNumbered: Bool { self.rawValue & Self.numberedBit != 0 }
+    package var isNumbered: Bool { self.position & Self.numberedBit != 0 }
 
-    package var numbered: VersionID { VersionID(rawValue: self.rawValue | Self.numberedBit) }
+    package var numbered: VersionID {
+        VersionID(position: self.position | Self.numberedBit, history: self.history)
+    }
 
     /// The version's unique position in the order of versions, which ignores `isNumbered`.
-    var place: UInt64 { self.rawValue & ~Self.numberedBit }
+    var place: UInt64 { self.position & ~Self.numberedBit }
 
     /// The log entry that created the version. Later entries have greater numbers.
-    var entry: UInt64 { self.rawValue >> Self.ordinalBits }
+    var entry: UInt64 { self.position >> Self.ordinalBits }
+
+    var firstOfEntry: VersionID {
+        VersionID(position: self.entry << Self.ordinalBits, history: self.history)
+    }
 
     /// Returns a version lower than all versions of this entry and of the `count` entries before
     /// it.
     func before(entries count: UInt64) -> VersionID {
         let first = (self.entry - min(self.entry, count)) << Self.ordinalBits
-        return VersionID(rawValue: first - min(first, 1))
+        return VersionID(position: first - min(first, 1), history: .max)
     }
 
     /// Returns an upper bound on the versions that an entry created.
     static func last(ofEntry entry: UInt64) -> VersionID {
-        VersionID(rawValue: entry << Self.ordinalBits | (Self.numberedBit - 1))
+        VersionID(position: entry << Self.ordinalBits | (Self.numberedBit - 1), history: .max)
     }
 
-    package static func < (a: Self, b: Self) -> Bool { a.place < b.place }
+    package static func < (a: Self, b: Self) -> Bool { (a.place, a.history) < (b.place, b.history) }
     package var description: String { String(self.rawValue, radix: 16) }
 }
 

@@ -34,8 +34,8 @@ extension CatalogView {
                 CatalogFamilies.rows, CatalogKeys.version(id, of: key.utf8, in: bucket),
                 as: ObjectVersion.self)
         else { return nil }
-        // Row keys don't record whether a version is numbered, so a number invented by a client
-        // could match the `null` version's row.
+        // Row keys have only a version's place, so a number from another history, or one that a
+        // client has invented, could match another version's row.
         return VersionName(of: version.id) == name ? version : nil
     }
 
@@ -48,7 +48,7 @@ extension CatalogView {
             try self.row(
                 CatalogFamilies.rows, CatalogKeys.nullVersion(of: key, in: bucket),
                 as: StoredCount.self
-            ).map { VersionID(rawValue: $0.value) }
+            ).map { VersionID(position: $0.value) }
         }
     }
 

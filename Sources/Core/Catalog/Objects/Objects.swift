@@ -67,7 +67,7 @@ struct Objects {
         guard !version.id.isNumbered else { return }
         self.entry.put(
             CatalogFamilies.rows, CatalogKeys.nullVersion(of: key.utf8, in: bucket),
-            StoredCount(version.id.rawValue).row)
+            StoredCount(version.id.position).row)
     }
 
     /// Deletes a noncurrent version's rows without releasing its manifest.

@@ -26,8 +26,8 @@ package enum VersionName: Hashable, Sendable {
             self = .null
             return
         }
-        // Accept only the canonical form. `UInt64` would also take a sign and uppercase digits.
-        guard let version = UInt64(text, radix: 16).map(VersionID.init), version.isNumbered,
+        // Accept only the canonical form. `UInt128` would also take a sign and uppercase digits.
+        guard let version = UInt128(text, radix: 16).map(VersionID.init), version.isNumbered,
             version.description == text
         else { return nil }
         self = .number(version)

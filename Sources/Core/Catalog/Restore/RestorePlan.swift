@@ -7,13 +7,13 @@ internal import Wire
 package struct RestorePlan: Sendable {
     private let survey: RestoreSurvey
     private let started: Timestamp
-    /// The number of item IDs and log indexes to skip, because the old cluster may have issued them
-    /// after the backup.
+    /// The number of log indexes to skip, so that change numbers follow those that the old cluster
+    /// issued after the backup.
     private let skippedIDs: UInt64
 
-    /// A drive issues fewer item IDs than this on average, and a group fewer log entries.
+    /// A group has fewer log entries than this on average.
     private static let maxIDsPerMillisecond: UInt64 = 10
-    /// The minimum allows for wrong clocks. The maximum leaves item IDs within Nextcloud's 40 bits.
+    /// The minimum allows for wrong clocks.
     private static let skippedIDsRange: ClosedRange<UInt64> = (1 << 24)...(1 << 36)
 
     /// - Parameters:
@@ -75,7 +75,6 @@ package struct RestorePlan: Sendable {
             var drive = try Drive(decoding: value)
             let charged = self.survey.chargedBytes[try CatalogKeys.drive(ofRow: name.key)] ?? 0
             drive.reservedBytes -= min(drive.reservedBytes, charged)
-            drive.nextItem = ItemNumber(rawValue: drive.nextItem.rawValue &+ self.skippedIDs)
             return drive.encoded
         case ManifestRows.section: return try ManifestRow(decoding: value).withoutHolders.encoded
         case FingerprintRows.section:

@@ -143,13 +143,13 @@ private struct HistoryWalk {
     private mutating func version(
         of file: ItemNumber, before current: VersionID
     ) throws(StoreError) -> FileVersion? {
-        var (candidates, probe) = (0..<current.rawValue, current.rawValue)
+        var (candidates, probe) = (0..<current.position, current.position)
         var newest: FileVersion?
         while !candidates.isEmpty {
             self.rows += 1
             let cursor = self.drive.versions(of: file)
-            cursor.seek(
-                CatalogKeys.fileVersion(VersionID(rawValue: probe), of: file, in: self.drive.name))
+            let last = VersionID(position: probe, history: .max)
+            cursor.seek(CatalogKeys.fileVersion(last, of: file, in: self.drive.name))
             var version: FileVersion?
             if let row = try cursor.next() {
                 version =
@@ -157,12 +157,12 @@ private struct HistoryWalk {
                     as FileVersion
             }
             if let head = version?.file.head, head.modified > self.query.time {
-                let end = max(candidates.lowerBound, min(probe, head.version.rawValue))
+                let end = max(candidates.lowerBound, min(probe, head.version.position))
                 candidates = candidates.lowerBound..<end
             } else {
                 newest = version
                 let coversTime = version.map { $0.replaced > self.query.time } ?? false
-                if coversTime || probe == current.rawValue { break }
+                if coversTime || probe == current.position { break }
                 candidates = (probe + 1)..<candidates.upperBound
             }
             probe = candidates.lowerBound + (candidates.upperBound - candidates.lowerBound) / 2

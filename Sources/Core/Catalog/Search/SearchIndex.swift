@@ -97,7 +97,7 @@ struct SearchIndex: Sendable {
     private func canFollow(_ root: Item, _ row: Drive) -> Bool {
         guard let origin, let indexed = self.entries.first?.content else { return false }
         return origin.time == root.created && origin.change >= row.changeHorizon
-            && indexed <= root.change.rawValue
+            && indexed <= root.change.position
     }
 
     /// Adds or updates an item's entry, and plans the scans that a changed folder needs.
@@ -123,13 +123,13 @@ struct SearchIndex: Sendable {
                 entry.needsDate = true
                 self.undated.append(position)
             }
-        } else if entry.content < item.change.rawValue {
+        } else if entry.content < item.change.position {
             // Tombstones are read first, since a renamed item has one too.
-            let since = VersionID(rawValue: entry.content)
+            let since = VersionID(position: entry.content, history: .max)
             for rows in entry.content == 0 ? [Scan.Rows.children] : [.changes, .tombstones] {
                 self.scans.append(Scan(rows: rows, folder: position, since: since))
             }
-            entry.content = item.change.rawValue
+            entry.content = item.change.position
         }
         self.entries[Int(position)] = entry
     }
@@ -170,8 +170,8 @@ struct SearchIndex: Sendable {
     /// are bounded by `CatalogLimits.changeDelay`. Charging for them could keep the index from ever
     /// catching up with a bulk upload.
     private func isUnchangedFile(_ key: [UInt8], since: VersionID) -> Bool {
-        let listed = key.dropLast(8).suffix(8).reduce(0) { $0 << 8 | UInt64($1) }
-        guard listed <= since.rawValue, let position = self.positions[ItemNumber(atEndOf: key)]
+        let listed = key.dropLast(16).suffix(8).reduce(0) { $0 << 8 | UInt64($1) }
+        guard listed <= since.position, let position = self.positions[ItemNumber(atEndOf: key)]
         else { return false }
         return self.entries[Int(position)].type != .folder
     }

@@ -51,6 +51,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         InboxRows.self,
         EmailClaimRows.self,
         AccountPolicyRows.self,
+        HistoryIDRows.self,
     ]
 
     package let rawValue: UInt8

@@ -18,7 +18,8 @@ enum ContentIndex {
         }
         // Newest first, because old copies are more often inside deleted folders.
         var number = KeyWriter()
-        number.write(~item.number.rawValue)
+        number.writeDescending(item.file?.head.version.position ?? 0)
+        number.write(item.number.rawValue)
         return [Self.prefix(hash, in: drive) + number.key]
     }
 
@@ -35,7 +36,7 @@ enum ContentIndex {
             guard visibleCount < Self.maxVisibleCandidates, let key = try cursor.next()?.key else {
                 break
             }
-            let number = ItemNumber(rawValue: ~ItemNumber(atEndOf: key).rawValue)
+            let number = ItemNumber(atEndOf: key)
             let found = try tree.view.find(ItemPath(from: number))
             guard try tree.access(of: subject, to: found.items) != nil else { continue }
             visibleCount += 1

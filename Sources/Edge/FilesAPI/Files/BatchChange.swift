@@ -93,7 +93,10 @@ struct BatchChange: Sendable {
         if let version = try document.text("if_version") {
             conditions.append(.version(try VersionOperations.id(version)))
         }
-        if let change = try document.number("if_change") {
+        if let text = try document.text("if_change") {
+            guard let change = UInt128(text) else {
+                throw .invalid("if_change", "if_change must be a whole number")
+            }
             conditions.append(.change(VersionID(rawValue: change)))
         }
         guard conditions.count <= 1 else {

@@ -24,44 +24,64 @@ enum ChangeOperations {
         }
         let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 1_000)
         let wait = try request.number("wait", in: 0...Self.maxWaitSeconds, default: 0)
-        let life = request.parameter("life")
+        let (life, ancestors) = (request.parameter("life"), try request.flag("ancestors"))
         try await request.checkLife(life, of: folder.drive)
-        guard let text = request.parameter("since") else {
-            // No change is this new, so the result has only the folder.
-            let latest = ChangeCursor(since: VersionID(rawValue: .max), driveCreated: nil)
-            let found = try await self.changes(of: folder, latest, 1, for: subject, request)
-            return await self.respond(found, in: folder.drive, ChangeCursor(after: found), request)
+        let text = request.parameter("since")
+        if let text {
+            guard var cursor = ChangeCursor(text: text) else { throw .invalidCursor("since") }
+            let seen = try self.seen(request)
+            if cursor.places.isEmpty, seen.isEmpty, wait > 0,
+                try await self.holds(request, for: folder, after: cursor.since, seconds: wait)
+            {
+                return
+            }
+            let query = ItemChangesQuery(
+                below: folder.path, since: cursor.since, seen: [cursor.since, cursor.seen] + seen,
+                in: folder.drive, for: subject, start: cursor.places, limit: limit,
+                includesAncestors: ancestors)
+            if let changes = try await self.changes(query, request),
+                cursor.driveCreated == changes.driveCreated,
+                cursor.since <= changes.folder.item.change
+            {
+                (cursor.places, cursor.seen) = (changes.next, changes.folder.item.change)
+                if changes.next.isEmpty { cursor = ChangeCursor(after: changes) }
+                return await self.respond(
+                    changes, in: folder.drive, cursor, isReset: !changes.isComplete, request)
+            }
+            if life != nil { throw DriveLife.refusal }
         }
-        guard var cursor = ChangeCursor(text: text) else {
-            throw .invalidCursor("since")
+        // No change is this new, so the result has only the folder.
+        let latest = ItemChangesQuery(
+            below: folder.path, since: VersionID(rawValue: .max), in: folder.drive, for: subject)
+        guard let found = try await self.changes(latest, request) else {
+            throw Refusal(of: DriveError.refused(.noSuchDrive))
         }
-        if cursor.places.isEmpty, wait > 0,
-            try await self.holds(request, for: folder, after: cursor.since, seconds: wait)
-        {
-            return
-        }
-        let changes = try await self.changes(of: folder, cursor, limit, for: subject, request)
-        // A cursor is ahead of its folder if the cluster's disks were rolled back.
-        let isRestored =
-            cursor.driveCreated != changes.driveCreated || cursor.since > changes.folder.item.change
-        if isRestored, life != nil { throw DriveLife.refusal }
-        let isReset = isRestored || !changes.isComplete
-        cursor.places = changes.next
-        if isReset || changes.next.isEmpty { cursor = ChangeCursor(after: changes) }
-        await self.respond(changes, in: folder.drive, cursor, isReset: isReset, request)
+        await self.respond(
+            found, in: folder.drive, ChangeCursor(after: found), isReset: text != nil, request)
     }
 
+    /// Returns the change numbers that the client has got from other requests, such as its writes.
+    private static func seen(_ request: FilesRequest) throws(Refusal) -> [VersionID] {
+        let words = request.parameter("seen")?.splitBytes(separator: ",") ?? []
+        // The cursor has the other two.
+        let limit = ItemChangesQuery.maxSeen - 2
+        let seen = words.prefix(limit).compactMap { UInt128($0).map(VersionID.init) }
+        guard seen.count == words.count else {
+            throw .invalid("seen", "seen must be a list of at most \(limit) change numbers")
+        }
+        return seen
+    }
+
+    /// Returns `nil` if no drive with the query's history exists.
     private static func changes(
-        of folder: FileReference, _ cursor: ChangeCursor, _ limit: Int, for subject: Subject,
-        _ request: FilesRequest
-    ) async throws(Refusal) -> ItemChanges {
-        let query = ItemChangesQuery(
-            below: folder.path, since: cursor.since, driveCreated: cursor.driveCreated,
-            in: folder.drive, for: subject, start: cursor.places, limit: limit,
-            includesAncestors: try request.flag("ancestors"))
+        _ query: ItemChangesQuery, _ request: FilesRequest
+    ) async throws(Refusal) -> ItemChanges? {
         let deadline = request.exchange.loop.now + .seconds(10)
-        return try await mappingErrors { () throws(DriveError) in
-            try await request.drives.query(query, deadline: deadline)
+        do throws(DriveError) {
+            return try await request.drives.query(query, deadline: deadline)
+        } catch {
+            guard error == .refused(.noSuchDrive) else { throw Refusal(of: error) }
+            return nil
         }
     }
 
@@ -86,6 +106,7 @@ enum ChangeOperations {
                 folder.path, in: folder.drive, for: subject, deadline: deadline)
         } catch {
             watchers.end(watch)
+            if case .refused = error { return false }
             throw Refusal(of: error)
         }
         if found.item.change == change, request.hold(watch, seconds: seconds) { return true }
@@ -95,7 +116,7 @@ enum ChangeOperations {
 
     private static func respond(
         _ changes: ItemChanges, in drive: BucketName, _ cursor: ChangeCursor,
-        isReset: Bool = false, _ request: FilesRequest
+        isReset: Bool, _ request: FilesRequest
     ) async {
         let (folder, fields) = (changes.folder, FileDocument.fields(of: request))
         let entries = changes.entries.map { self.describe($0, in: drive, of: folder.owner, fields) }
@@ -136,24 +157,23 @@ enum ChangeOperations {
 private struct ChangeCursor {
     let since: VersionID
     /// See `ItemChanges.driveCreated`.
-    let driveCreated: Timestamp?
+    let driveCreated: Timestamp
+    /// The folder's change number when the last page was read.
+    var seen: VersionID
     /// Where the next page begins, in the middle of a pass.
     var places: [ChangePosition] = []
 
-    init(since: VersionID, driveCreated: Timestamp?) {
-        self.since = since
-        self.driveCreated = driveCreated
-    }
-
     /// Creates the cursor for what happens after a page was read.
     init(after changes: ItemChanges) {
-        self.init(since: changes.folder.item.change, driveCreated: changes.driveCreated)
+        (self.since, self.seen) = (changes.folder.item.change, changes.folder.item.change)
+        self.driveCreated = changes.driveCreated
     }
 
     var text: String {
         var writer = ByteWriter()
-        writer.write(UInt8(2))
-        writer.write(self.driveCreated?.milliseconds ?? 0)
+        writer.write(UInt8(3))
+        writer.write(self.driveCreated.milliseconds)
+        writer.write(self.seen.rawValue)
         writer.write(self.since.rawValue)
         writer.writeArray(self.places) { $1.encode(into: &$0) }
         return Base64.encodeForURL(writer.bytes)
@@ -163,8 +183,9 @@ private struct ChangeCursor {
         guard let bytes = Base64.decodeForURL(text) else { return nil }
         var reader = ByteReader(bytes)
         do throws(FormatError) {
-            guard try reader.read(UInt8.self) == 2 else { return nil }
+            guard try reader.read(UInt8.self) == 3 else { return nil }
             self.driveCreated = Timestamp(milliseconds: try reader.read())
+            self.seen = VersionID(rawValue: try reader.read())
             self.since = VersionID(rawValue: try reader.read())
             self.places = try reader.readArray(
                 field: "places", limit: CatalogLimits.itemDepth

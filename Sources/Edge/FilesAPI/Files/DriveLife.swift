@@ -15,7 +15,7 @@ enum DriveLife {
     static var refusal: Refusal {
         Refusal(
             .conflict, code: "drive-restored",
-            "The drive was restored from a backup. List it again",
+            "The drive may have been restored to an earlier state. List it again",
             field: "life")
     }
 }

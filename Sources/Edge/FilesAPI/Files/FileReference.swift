@@ -85,6 +85,6 @@ enum FileETag {
         var words = tag.opaque.split(separator: "-")
         if words.count == 3, ContentCoding(rawValue: String(words[2])) != nil { words.removeLast() }
         guard !tag.isWeak, words.count == 2 else { return nil }
-        return UInt64(words[1], radix: 16).map(VersionID.init)
+        return UInt128(words[1], radix: 16).map(VersionID.init)
     }
 }

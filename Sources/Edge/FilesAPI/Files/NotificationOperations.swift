@@ -92,7 +92,7 @@ private final class ChangeView {
 
     struct Change: Equatable {
         let place: Place
-        let change: UInt64
+        let change: UInt128
         /// The item's name, or `nil` if it is in the trash.
         let name: ItemName?
     }

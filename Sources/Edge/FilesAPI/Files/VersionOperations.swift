@@ -31,7 +31,7 @@ enum VersionOperations {
     }
 
     static func id(_ text: String) throws(Refusal) -> VersionID {
-        guard let version = UInt64(text, radix: 16) else {
+        guard let version = UInt128(text, radix: 16) else {
             throw .invalid("version_id", "version_id is not a valid version ID")
         }
         return VersionID(rawValue: version)

@@ -63,7 +63,7 @@ enum InboxOperations {
 
     static func markRead(_ request: FilesRequest) async throws(Refusal) {
         let values = try await request.document().list("ids", limit: Inbox.maxEntries)
-        let ids = (values ?? []).compactMap { $0.text.flatMap { UInt64($0) } }
+        let ids = (values ?? []).compactMap { $0.text.flatMap { UInt128($0) } }
         guard ids.count == values?.count else {
             throw .invalid("ids", "ids must be a list of notification IDs")
         }

@@ -20,7 +20,7 @@ struct VersionCollection {
             guard self.request.head.method == Method("PROPFIND") else { throw Self.notAllowed }
             return try await self.list(item, as: names[1])
         }
-        guard let version = UInt64(names[2]).map(VersionID.init) else { throw .notFound }
+        guard let version = UInt128(names[2]).map(VersionID.init) else { throw .notFound }
         switch self.request.head.method.description {
         case "GET", "HEAD": try await self.get(version, of: item)
         case "MOVE": try await self.restore(version, of: item)

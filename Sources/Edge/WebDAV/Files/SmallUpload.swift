@@ -93,7 +93,7 @@ extension FileStamp {
     init?(etag: String) {
         let parts = etag.split(separator: "-", maxSplits: 2)
         guard parts.count >= 2, let item = ItemNumber(text: parts[0]),
-            let version = UInt64(parts[1], radix: 16)
+            let version = UInt128(parts[1], radix: 16)
         else { return nil }
         self.init(
             item: item, version: VersionID(rawValue: version),

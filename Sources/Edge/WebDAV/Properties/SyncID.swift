@@ -4,7 +4,7 @@ import Primitives
 /// An item's ID across all drives that a user can see. Sync clients use it to detect moves.
 package struct SyncID: Equatable {
     /// The low bits hold the item's number, and the bits above them a hash of the drive.
-    private static let itemBits: UInt64 = 40
+    private static let itemBits = ItemNumber.bits
     private static let driveBits: UInt64 = 22
 
     package let drive: BucketName

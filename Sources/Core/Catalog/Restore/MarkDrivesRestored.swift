@@ -1,0 +1,73 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Starts a new restore generation in the next drives of some slots, as restoring a backup does.
+package struct MarkDrivesRestored: Command {
+    package static let rules = CommandRules(
+        tag: 230, scope: .dataGroups, proposer: .operator, isIdempotent: true)
+    private static let maxBuckets = 128
+
+    let slots: SlotRange
+    /// The drives' new `Bucket.created`. Clients only compare it for equality.
+    let time: Timestamp
+    /// The previous outcome's `next`, or `nil` for the first command.
+    let start: BucketName?
+
+    package init(in slots: SlotRange, at time: Timestamp, from start: BucketName? = nil) {
+        (self.slots, self.time, self.start) = (slots, time, start)
+    }
+
+    package struct Outcome: CommandOutcome {
+        /// Where to continue, or `nil` if no bucket is left.
+        package let next: BucketName?
+    }
+
+    package var slot: Slot? { self.slots.first }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let rows = CatalogFamilies.rows
+        let cursor = entry.view.scan(rows, SlotSection(of: BucketRows.self).keys(of: self.slots))
+        if let start { cursor.seek(CatalogKeys.bucket(start)) }
+        var buckets: [Bucket] = []
+        while buckets.count <= Self.maxBuckets, let row = try cursor.next() {
+            buckets.append(try CatalogView.decode(row.value, of: rows, row.key))
+        }
+        for var bucket in buckets.prefix(Self.maxBuckets) where bucket.created != self.time {
+            guard try entry.enter(bucket.name.slot), let tree = try entry.tree(of: bucket.name),
+                let root = try tree.view.item(.root)
+            else { continue }
+            bucket.created = self.time
+            entry.setBucket(bucket.name, bucket)
+            entry.invalidate(.bucket(bucket.name))
+            // Nextcloud clients look at the generation only when the root's ETag changes.
+            tree.propagate([root], FolderDelta())
+        }
+        return Outcome(next: buckets.dropFirst(Self.maxBuckets).first?.name)
+    }
+}
+
+extension MarkDrivesRestored: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.slots)
+        writer.write(self.time)
+        writer.writeOptionalMessage(self.start)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            in: try SlotRange(from: &reader), at: try reader.readTimestamp(),
+            from: try reader.readOptionalMessage())
+    }
+}
+
+extension MarkDrivesRestored.Outcome {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(tag: 230) { $0.writeOptionalMessage(self.next) }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        guard try reader.read(UInt8.self) == 230 else { throw reader.unknownOutcome }
+        self.next = try reader.readOptionalMessage()
+    }
+}
