@@ -103,7 +103,9 @@ import Testing
 
     @Test func `marking drives as restored reaches all of them, and changes their roots`() throws {
         let group = self.kept.group
-        let worlds = try (0..<130).map { try DriveWorld(group, owner: user("user\($0)")) }
+        let users = (0..<130).map { user("user\($0)") }
+        try group.own(users.map(\.slot))
+        let worlds = try users.map { try DriveWorld(group, owner: $0) }
         let before = try worlds.map { try $0.item(ItemPath())?.change }
         let slots = SlotRange(
             first: unwrap(worlds.map(\.owner.slot).min()), last: SlotRange.all.last)

@@ -98,20 +98,6 @@ extension DriveWorld {
         #expect(try world.versions("a") == [4, 4])
     }
 
-    @Test func `versions of a drive in the first row format are evicted too`() throws {
-        let world = try DriveWorld(quotaBytes: 10)
-        try world.save("a", 5, 4, 3)
-        let row = unwrap(try world.group.drive(world.drive)).encoded
-        let cursor = world.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: [0x49]))
-        var batch = WriteBatch()
-        // Version 1 has the next item number, the quota, the trash and version sizes, and the
-        // horizon.
-        batch.put(CatalogFamilies.rows, unwrap(try cursor.next()).key, [1] + row[1...41])
-        try world.group.store.write(batch, .unlogged)
-        try world.save("a", 2)
-        #expect(try world.versions("a") == [3, 4])
-    }
-
     @Test func `a manager deletes the versions since their share, in batches`() throws {
         let (world, bob) = (try DriveWorld(), user("bob"))
         try world.save("a", 7, 1)

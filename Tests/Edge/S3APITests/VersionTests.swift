@@ -48,7 +48,8 @@ import Testing
                 </Name><Prefix></Prefix><KeyMarker>a</KeyMarker><VersionIdMarker></VersionIdMarker>\
                 <NextKeyMarker>a%20b</NextKeyMarker><NextVersionIdMarker>null</NextVersionIdMarker>\
                 <MaxKeys>3</MaxKeys><Delimiter>/</Delimiter><EncodingType>url</EncodingType>\
-                <IsTruncated>true</IsTruncated><DeleteMarker><Key>a%20b</Key><VersionId>180000000000000000000\
+                <IsTruncated>true</IsTruncated><DeleteMarker><Key>a%20b</Key>\
+                <VersionId>180000000000000000000\
                 </VersionId><IsLatest>true</IsLatest><LastModified>2013-05-24T00:00:01.000Z\
                 </LastModified><Owner><ID>ada</ID><DisplayName>ada</DisplayName></Owner>\
                 </DeleteMarker><Version><Key>a%20b</Key><VersionId>null</VersionId><IsLatest>false\

@@ -42,14 +42,10 @@ package struct Drive: Equatable, Sendable {
 }
 
 extension Drive: WireMessage {
-    /// Version 2 added `reservedBytes`; version 3 added `evictionCursor` and `backups`. Version 4
-    /// appends `lockCount`, and version 5 `allowanceExtendedUntil`. A row has the lowest version,
-    /// from 3 on, that can hold it.
-    private static let formatVersion: UInt8 = 5
+    private static let formatVersion: UInt8 = 6
 
     package func encode(into writer: inout ByteWriter) {
-        let version: UInt8 = self.allowanceExtendedUntil != nil ? 5 : self.lockCount > 0 ? 4 : 3
-        writer.write(version)
+        writer.write(Self.formatVersion)
         writer.write(self.nextItem.rawValue)
         writer.writeOptional(self.quotaBytes) { $0.write($1) }
         writer.write(self.trashBytes)
@@ -58,12 +54,12 @@ extension Drive: WireMessage {
         writer.write(self.reservedBytes)
         writer.writeBytes(self.evictionCursor)
         writer.writeMessages(self.backups)
-        if version >= 4 { writer.write(UInt16(clamping: self.lockCount)) }
-        if let allowanceExtendedUntil { writer.write(allowanceExtendedUntil) }
+        writer.write(UInt16(clamping: self.lockCount))
+        writer.writeOptional(self.allowanceExtendedUntil) { $0.write($1) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.formatVersion)
+        try reader.readVersion(Self.formatVersion)
         self.nextItem = ItemNumber(rawValue: try reader.read())
         self.quotaBytes = try reader.readOptional { (reader) throws(FormatError) in
             try reader.read()
@@ -71,12 +67,13 @@ extension Drive: WireMessage {
         self.trashBytes = try reader.read()
         self.versionBytes = try reader.read()
         self.changeHorizon = VersionID(rawValue: try reader.read())
-        if version >= 2 { self.reservedBytes = try reader.read() }
-        guard version >= 3 else { return }
+        self.reservedBytes = try reader.read()
         self.evictionCursor = Array(
             try reader.readBytes(field: "eviction cursor", limit: CatalogLimits.rowKeyBytes))
         self.backups = try reader.readMessages(field: "backups", limit: AtomicSave.maxBackups)
-        if version >= 4 { self.lockCount = Int(try reader.read(UInt16.self)) }
-        if version >= 5 { self.allowanceExtendedUntil = try reader.readTimestamp() }
+        self.lockCount = Int(try reader.read(UInt16.self))
+        self.allowanceExtendedUntil = try reader.readOptional { (reader) throws(FormatError) in
+            try reader.readTimestamp()
+        }
     }
 }

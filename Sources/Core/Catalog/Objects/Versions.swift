@@ -115,7 +115,7 @@ extension Versioning: WireMessage {
 extension VersionName: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .null: writer.write(UInt64(0))
+        case .null: writer.write(UInt128(0))
         case .number(let version): writer.write(version.rawValue)
         }
     }

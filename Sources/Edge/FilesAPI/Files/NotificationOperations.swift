@@ -37,7 +37,7 @@ enum NotificationOperations {
         let item = change.place.item
         return .object([
             Member("id", .text(FileDocument.id(item.number, in: item.drive))),
-            Member("change", .text(String(change.change))),
+            Member("change", .text(String(change.change.rawValue))),
         ])
     }
 
@@ -92,7 +92,7 @@ private final class ChangeView {
 
     struct Change: Equatable {
         let place: Place
-        let change: UInt128
+        let change: VersionID
         /// The item's name, or `nil` if it is in the trash.
         let name: ItemName?
     }
@@ -236,7 +236,7 @@ private final class ChangeView {
                     deadline: request.exchange.loop.now + Self.stepTimeout)
                 changes.append(
                     Change(
-                        place: place, change: found.item.change.rawValue,
+                        place: place, change: found.item.change,
                         name: found.place.isPresent ? found.item.name : nil))
             } catch {
                 // The item was deleted, or access was revoked.
