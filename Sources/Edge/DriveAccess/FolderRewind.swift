@@ -63,47 +63,30 @@ package struct FolderRewind: Sendable {
             folder: last.folder, plan: plan, times: DriveJob.Rewind(to: time, undoTime: undoTime))
     }
 
-    /// Changes in consecutive minutes.
-    package struct Burst: Sendable {
-        package let first: Timestamp
-        package fileprivate(set) var last: Timestamp
-        package fileprivate(set) var count: UInt64
-    }
-
     /// Returns the earliest time to which the folder can be rewound, and its changes since then,
-    /// oldest first. Only the last write to each file counts.
-    package func activity() async throws(DriveError) -> (earliest: Timestamp, bursts: [Burst]) {
+    /// oldest first.
+    package func activity() async throws(DriveError) -> (
+        earliest: Timestamp, bursts: [RewindActivity.Burst]
+    ) {
         let oldest = self.oldestTime
-        var minutes: [Int64: Burst] = [:]
-        let last = try await self.read(since: oldest) { page in
-            for time in page.changeTimes where time > max(oldest, page.earliest) {
-                let known = minutes[time.milliseconds / 60_000]
-                minutes[time.milliseconds / 60_000] = Burst(
-                    first: min(time, known?.first ?? time), last: max(time, known?.last ?? time),
-                    count: (known?.count ?? 0) + 1)
-            }
+        var activity = RewindActivity()
+        let last = try await self.read(since: oldest, listsOverwrites: true) { page in
+            activity.add(page, after: max(oldest, page.earliest))
         }
-        var bursts: [Burst] = []
-        for (_, minute) in minutes.sorted(by: { $0.key < $1.key }) {
-            if let before = bursts.last, minute.first < before.last + .seconds(60) {
-                bursts[bursts.count - 1].last = minute.last
-                bursts[bursts.count - 1].count += minute.count
-            } else {
-                bursts.append(minute)
-            }
-        }
-        return (max(oldest, last.earliest), bursts)
+        return (max(oldest, last.earliest), activity.bursts)
     }
 
     /// Passes each page of the folder's history to `take`, and returns the last one.
     private func read(
-        since time: Timestamp, take: (HistoryPage) async throws(DriveError) -> Void
+        since time: Timestamp, listsOverwrites: Bool = false,
+        take: (HistoryPage) async throws(DriveError) -> Void
     ) async throws(DriveError) -> HistoryPage {
         var start: [HistoryPosition] = []
         while true {
-            let query = HistoryQuery(
+            var query = HistoryQuery(
                 below: self.folder.number, since: time, in: self.folder.drive,
                 for: try await self.user.current(deadline: self.deadline), start: start)
+            query.listsOverwrites = listsOverwrites
             let page = try await self.drives.query(query, deadline: self.deadline)
             guard page.folder.role >= .editor else { throw .refused(.forbidden) }
             try await take(page)

@@ -253,6 +253,38 @@ extension RewindPlan {
         #expect(hidden.count == 1)
     }
 
+    @Test func `the activity has every visible overwrite, across pages and in bounded memory`()
+        throws
+    {
+        let world = try DriveWorld()
+        let start = world.moment()
+        try world.save("private/a", 1)
+        _ = world.moment()
+        for _ in 0..<1_100 { try world.save("private/a", 2) }
+        _ = world.moment()
+        let shared = try world.change(world.makeFolder(path("shared"))).item.number
+        try world.change(
+            SetGrant(.editor, to: user("bob"), on: path("shared"), in: world.drive, by: ada))
+        try world.move("private", to: "shared/private")
+        _ = world.moment()
+        try world.save("shared/private/a", 3)
+        func counts(for user: UserName, maxIntervals: Int = 5_000) throws -> [UInt64] {
+            var (activity, next) = (RewindActivity(maxIntervals: maxIntervals), [HistoryPosition]())
+            repeat {
+                var query = HistoryQuery(
+                    below: shared, since: start, in: world.drive, for: user, start: next)
+                query.listsOverwrites = true
+                let page = unwrap(try world.ask(query).found)
+                activity.add(page, after: start)
+                next = page.next
+            } while !next.isEmpty
+            return activity.bursts.map(\.count)
+        }
+        #expect(try counts(for: ada) == [2, 1_100, 1])
+        #expect(try counts(for: user("bob")).reduce(0, +) == 3)
+        #expect(try counts(for: ada, maxIntervals: 1) == [1_103])
+    }
+
     @Test func `a history of several pages is complete`() throws {
         let world = try DriveWorld()
         try world.save("a/b/keep", 1)

@@ -47,8 +47,10 @@ extension APIClient {
                 ]
             ])
             expectEqual(pages.last?.rows("changes", "action", "path"), ["remove ben/docs/ransom"])
-            // The upload of `b` is in the same minute.
-            try await ben.get("files/\(docs)/rewind/activity").has(["activity": [["changes": 5]]])
+            // The upload of `b` is in the same burst.
+            try await ben.get("files/\(docs)/rewind/activity").has([
+                "activity": [["changes": 5]]
+            ])
 
             let job = try await ben.end(of: try await ben.startRewind(docs, to: time))
             job.has(["kind": "rewind", "status": "finished", "items": 4, "total_items": 4])
@@ -58,6 +60,23 @@ extension APIClient {
             _ = try await ben.end(of: try await ben.startRewind(docs, to: job.string("undo_to")))
             expectEqual(try await ben.names(in: docs), ["a.locked", "ransom"])
             expectEqual(try await ben.content("ben/docs/a.locked"), "encrypted")
+        }
+    }
+
+    @Test(arguments: [2, 61]) func `each wave of overwrites is offered`(pause: Int) throws {
+        try APIClient.run { _, ben in
+            for content in ["good", "bad", "worse"] {
+                try await ben.wait(.seconds(pause))
+                for name in ["a", "b", "c"] { _ = try await ben.put("ben/\(name)", content) }
+            }
+            let waves = try await ben.get("files/ben:1/rewind/activity")
+            waves.has(["activity": [["changes": 3], ["changes": 3], ["changes": 3]]])
+            let start = try #require(ISOTime.nanoseconds(of: waves.string("activity.1.first_at")))
+            let time = ISOTime.text(Timestamp(milliseconds: start / 1_000_000 - 1))
+            _ = try await ben.end(of: try await ben.startRewind("ben:1", to: time))
+            for name in ["a", "b", "c"] {
+                expectEqual(try await ben.content("ben/\(name)"), "good")
+            }
         }
     }
 

@@ -10,6 +10,8 @@ package struct HistoryPage: Equatable, Sendable {
     let freeBytes: UInt64
     var items: [Entry] = []
     var tombstones: [Tombstone] = []
+    /// Empty unless the query has `listsOverwrites`.
+    var overwrites: [Overwrite] = []
     /// The start of the next page, or empty if this is the last one.
     package internal(set) var next: [HistoryPosition] = []
 
@@ -20,6 +22,12 @@ package struct HistoryPage: Equatable, Sendable {
         var version: FileVersion?
 
         init(_ item: Item) { self.item = item }
+    }
+
+    struct Overwrite: Equatable, Sendable {
+        let time: Timestamp
+        /// When the replaced content was saved.
+        let saved: Timestamp
     }
 
     struct Tombstone: Equatable, Sendable {
@@ -35,7 +43,7 @@ package struct HistoryPage: Equatable, Sendable {
     }
 
     /// When the page's items were moved, deleted, restored, and created or last overwritten.
-    package var changeTimes: [Timestamp] {
+    var changeTimes: [Timestamp] {
         self.tombstones.map(\.row.time)
             + self.items.map {
                 max($0.item.created, $0.item.file?.head.modified ?? $0.item.created)
@@ -43,7 +51,7 @@ package struct HistoryPage: Equatable, Sendable {
     }
 }
 
-/// The position of a `HistoryQuery` in one folder.
+/// The position of a `HistoryQuery` in one folder, or in the old versions of one file.
 package struct HistoryPosition: Equatable, Sendable {
     let folder: ItemNumber
     var isPastTombstones = false
@@ -65,6 +73,7 @@ extension HistoryPage: WireMessage {
             $0.write($1.folder.rawValue)
             $0.write($1.isPurged)
         }
+        writer.writeMessages(self.overwrites)
         writer.writeMessages(self.next)
     }
 
@@ -84,7 +93,9 @@ extension HistoryPage: WireMessage {
                 try ItemTombstone(from: &reader), from: ItemNumber(rawValue: try reader.read()),
                 isPurged: try reader.readBool())
         }
-        self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
+        self.overwrites = try reader.readMessages(
+            field: "overwrites", limit: CatalogLimits.listPage)
+        self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth + 1)
     }
 }
 
@@ -100,5 +111,16 @@ extension HistoryPosition: WireMessage {
             folder: ItemNumber(rawValue: try reader.read()),
             isPastTombstones: try reader.readBool(),
             after: Array(try reader.readBytes(field: "key", limit: CatalogLimits.rowKeyBytes)))
+    }
+}
+
+extension HistoryPage.Overwrite: WireMessage {
+    func encode(into writer: inout ByteWriter) {
+        writer.write(self.time)
+        writer.write(self.saved)
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(time: try reader.readTimestamp(), saved: try reader.readTimestamp())
     }
 }

@@ -14,6 +14,8 @@ package struct HistoryQuery: Query {
     package let time: Timestamp
     /// The previous page's `next`, or empty for the first page.
     package let start: [HistoryPosition]
+    /// Whether to read all old versions of the changed files, for a `RewindActivity`.
+    package var listsOverwrites = false
 
     /// The maximum number of rows that one page examines.
     private static let maxRowsPerPage = 5_000
@@ -44,7 +46,8 @@ package struct HistoryQuery: Query {
             freeBytes: row.quotaBytes.map { $0 - min($0, row.historyBytes) } ?? .max)
         var walk = try HistoryWalk(self, in: drive, with: access)
         while !walk.levels.isEmpty, walk.rows < Self.maxRowsPerPage,
-            page.items.count + page.tombstones.count < CatalogLimits.listPage
+            page.items.count + page.tombstones.count + page.overwrites.count
+                < CatalogLimits.listPage
         {
             try walk.step(into: &page)
         }
@@ -58,7 +61,7 @@ private struct HistoryWalk {
     private let query: HistoryQuery
     private let drive: DriveView
     /// The folders from the top down to the current one. Empty at the end.
-    private(set) var levels: [(position: HistoryPosition, access: ItemAccess)] = []
+    private(set) var levels: [(position: HistoryPosition, access: ItemAccess, isFile: Bool)] = []
     /// The number of rows examined.
     private(set) var rows = 0
     /// The remaining rows at the current position, or `nil` if it has just changed.
@@ -69,23 +72,25 @@ private struct HistoryWalk {
         self.query = query
         self.drive = drive
         let top = query.start.first.flatMap { $0.folder == query.folder ? $0 : nil }
-        self.levels = [(top ?? HistoryPosition(folder: query.folder), access)]
+        self.levels = [(top ?? HistoryPosition(folder: query.folder), access, false)]
         for position in query.start.dropFirst() {
             guard let above = self.levels.last, let folder = try drive.item(position.folder),
                 folder.folder == above.position.folder, let access = above.access.entering(folder)
             else { break }
-            self.levels.append((position, access))
+            self.levels.append((position, access, !folder.isFolder))
         }
     }
 
     /// Examines one row.
     mutating func step(into page: inout HistoryPage) throws(StoreError) {
         let last = self.levels.count - 1
-        let (position, access) = self.levels[last]
+        let (position, access, isFile) = self.levels[last]
         let prefix =
-            position.isPastTombstones
-            ? CatalogKeys.items(of: position.folder, in: self.drive.name)
-            : CatalogKeys.itemTombstones(from: position.folder, self.drive.name)
+            isFile
+            ? CatalogKeys.fileVersions(of: position.folder, in: self.drive.name)
+            : position.isPastTombstones
+                ? CatalogKeys.items(of: position.folder, in: self.drive.name)
+                : CatalogKeys.itemTombstones(from: position.folder, self.drive.name)
         let cursor =
             self.cursor ?? self.drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         if self.cursor == nil, !position.after.isEmpty {
@@ -96,11 +101,20 @@ private struct HistoryWalk {
             self.cursor = nil
             self.levels[last].position = HistoryPosition(
                 folder: position.folder, isPastTombstones: true)
-            if position.isPastTombstones { self.levels.removeLast() }
+            if isFile || position.isPastTombstones { self.levels.removeLast() }
             return
         }
         self.cursor = cursor
         self.levels[last].position.after = Array(row.key[prefix.count...])
+        if isFile {
+            let old: FileVersion = try CatalogView.decode(
+                row.value, of: CatalogFamilies.rows, row.key)
+            // An imported version was replaced in another drive.
+            if old.readers.isEmpty, old.isReadable(by: self.query.subject, with: access) {
+                page.overwrites.append(.init(time: old.replaced, saved: old.file.head.modified))
+            }
+            return
+        }
         if position.isPastTombstones {
             let item: Item = try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
             if let access = access.entering(item) { try self.add(item, access, to: &page) }
@@ -123,7 +137,7 @@ private struct HistoryWalk {
         guard let file = item.file else {
             page.items.append(.init(item))
             guard self.levels.count < CatalogLimits.itemDepth else { return }
-            self.levels.append((HistoryPosition(folder: item.number), access))
+            self.levels.append((HistoryPosition(folder: item.number), access, false))
             self.cursor = nil
             return
         }
@@ -136,6 +150,9 @@ private struct HistoryWalk {
             entry.version = version
         }
         page.items.append(entry)
+        guard self.query.listsOverwrites, file.head.modified != item.created else { return }
+        self.levels.append((HistoryPosition(folder: item.number), access, true))
+        self.cursor = nil
     }
 
     /// Returns the newest old version that was stored by the query's time. It bisects, since a file
@@ -188,12 +205,14 @@ extension HistoryQuery: WireMessage {
         writer.write(self.drive)
         writer.write(self.subject)
         writer.writeMessages(self.start)
+        writer.write(self.listsOverwrites)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             below: ItemNumber(rawValue: try reader.read()), since: try reader.readTimestamp(),
             in: try BucketName(from: &reader), for: try Subject(from: &reader),
-            start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth))
+            start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth + 1))
+        self.listsOverwrites = try reader.readBool()
     }
 }

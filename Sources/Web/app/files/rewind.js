@@ -79,9 +79,9 @@ function title(folder) {
     return `“${folderName(folder)}”`;
 }
 
-/** "26 Dec, 14:02" */
+/** "26 Dec, 14:02:31" */
 function shortDate(time) {
-    return format.exactDate(time).replace(/ \d+ at (.....).*/, ", $1");
+    return format.exactDate(time).replace(/ \d+ at /, ", ");
 }
 
 /** A chart of changes per day, a list of bursts that it selects from, and a field for any other time. */
