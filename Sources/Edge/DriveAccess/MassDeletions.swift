@@ -115,18 +115,20 @@ extension DriveAccess {
     /// Restores everything that was deleted within a time range, inclusive.
     ///
     /// - Parameter stepTimeout: The timeout for each item.
-    /// - Returns: The numbers of trash entries that were and weren't restored.
+    /// - Returns: The numbers of trash entries that were and weren't restored, and whether the
+    ///   search stopped at `maxEntries`.
     package func restoreAll(
         in drive: BucketName, since: Timestamp, until: Timestamp, by subject: Subject,
         stepTimeout: Duration
-    ) async throws(DriveError) -> (restored: Int, failed: Int) {
-        let deleted = try await self.trash(
+    ) async throws(DriveError) -> (restored: Int, failed: Int, isTruncated: Bool) {
+        let trash = try await self.trash(
             of: drive, for: subject, since: since, deadline: self.environment.now + stepTimeout
-        ).filter { !$0.item.wasDeleted(since: until + .milliseconds(1)) }
+        )
+        let deleted = trash.filter { !$0.item.wasDeleted(since: until + .milliseconds(1)) }
         let results = await self.restore(
             deleted.map { ($0, drive) }, by: subject, stepTimeout: stepTimeout)
         let restored = results.count { if case .success = $0 { true } else { false } }
-        return (restored, results.count - restored)
+        return (restored, results.count - restored, trash.count >= Self.maxEntries)
     }
 }
 

@@ -17,3 +17,13 @@ def test_previews_rewinds_and_undoes(user, sign_in):
     user.send("GET", f"content/{user.name}/ransom.txt", status=404)
     ada.press_in_dialog("Rewind")
     expect(ada.link("ransom.txt")).to_be_visible()
+
+
+def test_a_partial_restore_of_a_mass_deletion_says_so(user, sign_in):
+    time = "2026-01-01T00:00:00Z"
+    deletion = {"drive": user.name, "items": 10_000, "since": time, "until": time, "deleted_by": [user.name]}
+    ada = sign_in(user, routes={
+        "**/mass-deletions": lambda route: route.fulfill(json={"deletions": [deletion]}),
+        "**/trash/restore": lambda route: route.fulfill(json={"restored": 10_000, "failed": 0, "truncated": True})})
+    ada.press("Restore all")
+    expect(ada.text("Restored 10,000 items. Check the trash for more")).to_be_visible()

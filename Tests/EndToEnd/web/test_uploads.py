@@ -203,3 +203,32 @@ def test_the_app_stays_responsive_while_10000_files_are_dropped(user, sign_in, t
     assert ada.page.evaluate(LONGEST_FRAME) < 2
     expect(ada.heading(re.compile(r"^Uploading \d+,\d{3} files"))).to_be_visible()
     ada.press("Cancel")
+
+
+@pytest.mark.parametrize("end", ["finished", "failed", "cancelled"])
+def test_the_panel_reports_success_only_after_a_complete_scan(user, sign_in, tmp_path, end):
+    ada = sign_in(user)
+    ada.page.evaluate("""() => {
+        const read = DataTransferItem.prototype.webkitGetAsEntry;
+        const held = new Promise((resolve, reject) => Object.assign(window, {finished: resolve, failed: reject}));
+        DataTransferItem.prototype.webkitGetAsEntry = function () {
+            const folders = Object.getPrototypeOf(read.call(this)), {createReader} = folders;
+            folders.createReader = function () {
+                const reader = createReader.call(this);
+                if (this.name !== "slow") return reader;
+                return {readEntries: (resolve, reject) => held.then(() => reader.readEntries(resolve), reject)};
+            };
+            return read.call(this);
+        };
+    }""")
+    ada.drop(write_files(tmp_path, {"top/a": b"a", "top/b": b"b", "top/slow/c": b"c"}) / "top")
+    expect(ada.uploads.locator("[data-state=done]")).to_have_count(2)
+    title = ada.uploads.get_by_role("heading")
+    expect(title).to_have_text("Preparing upload…")
+    ada.expect_accessible()
+    if end == "cancelled":
+        ada.press("Cancel")
+    ada.page.evaluate("failed(new Error('Unreadable'))" if end == "failed" else "finished()")
+    expect(title).to_have_text("3 files uploaded" if end == "finished" else "Upload incomplete")
+    ada.expect_accessible()
+    user.send("GET", f"files?path={user.name}/top/slow/c", status=200 if end == "finished" else 404)

@@ -41,7 +41,7 @@ enum MassDeletionOperations {
         let since = try self.time("since", document)
         let until = try self.time("until", document)
         let subject = try request.subject
-        let (restored, failed) = try await mappingErrors { () throws(DriveError) in
+        let (restored, failed, isTruncated) = try await mappingErrors { () throws(DriveError) in
             do throws(DriveError) {
                 return try await request.drives.restoreAll(
                     in: drive, since: since, until: until, by: subject,
@@ -50,14 +50,14 @@ enum MassDeletionOperations {
                 // A missing drive must look like one that the user can't see, whose trash appears
                 // empty.
                 guard error == .refused(.noSuchDrive) else { throw error }
-                return (0, 0)
+                return (0, 0, false)
             }
         }
         await request.respond(
             .ok,
             .object([
                 Member("restored", .size(UInt64(restored))),
-                Member("failed", .size(UInt64(failed))),
+                Member("failed", .size(UInt64(failed))), Member("truncated", .bool(isTruncated)),
             ]))
     }
 

@@ -247,7 +247,9 @@ export class FileActions {
         if (conflicts.length === 0) return result;
         const choice = isSameFolder ? "keep" : await promptForConflict(conflicts, folder);
         if (choice === null || choice === "skip") return result;
-        const children = await drive.childrenOf(folder);
+        const children = await drive.childrenOf(folder)
+            .catch(error => showError(error, `${verb} ${describePart(conflicts, files)} failed`));
+        if (!children) return result;
         const names = new Set(children.map(child => foldName(child.name)));
         const renamed = await this.#each(conflicts, verb, async file => {
             if (choice === "replace" && file.kind !== "folder") {

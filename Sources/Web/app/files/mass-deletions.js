@@ -62,10 +62,12 @@ async function restore({drive, since}, key) {
         // More may have been deleted since the toast was shown.
         const {deletions} = await send("GET", "trash/mass-deletions");
         const whole = deletions.find(known => known.drive === drive && known.since === since);
-        const {restored, failed} = !whole ? {restored: 0, failed: 0} : await send("POST", "trash/restore",
+        const {restored, failed, truncated} = !whole ? {restored: 0, failed: 0} : await send("POST", "trash/restore",
             {body: {drive, since, until: whole.until}, waitSeconds: restoreLimitSeconds});
         if (failed > 0) toast(`Couldn’t restore ${format.count(failed, "item")}. Check the trash`,
             {kind: "problem"});
+        else if (truncated) toast(`Restored ${format.count(restored, "item")}. Check the trash for more`,
+            {kind: "warning"});
         else toast(restored > 0 ? "All items restored" : "These items were already restored");
     } catch (error) {
         showError(error, "Couldn’t restore all items");

@@ -112,8 +112,9 @@ export class FileRequestForm {
     #finish() {
         const uploaded = this.#uploads.filter(({state}) => state === "done").length;
         const failed = this.#uploads.find(({state}) => state === "failed");
+        const part = uploaded < this.#uploads.length ? `${uploaded} of ` : "";
         this.#status.textContent = uploaded === 0 ? ""
-            : `Uploaded ${format.count(uploaded, "file")}.`;
+            : `Uploaded ${part}${format.count(this.#uploads.length, "file")}.`;
         this.#problem.textContent = failed ? `Couldn’t upload “${failed.file.name}”. ${failed.problem}` : "";
         this.#show();
         // A disabled button loses the focus.

@@ -65,7 +65,7 @@ export class UploadPanel {
             clearTimeout(this.#closeTimer);
             setTitleProgress(null);
         });
-        if (queue.uploads.length > 0) this.#refreshSoon();
+        this.#refreshSoon();
     }
 
     /** @param groups the result of `unsentGroups` */
@@ -92,8 +92,9 @@ export class UploadPanel {
     /** Closes the panel after a delay, unless it needs attention or is in use. */
     #closeLater() {
         clearTimeout(this.#closeTimer);
-        const {isBusy, counts} = this.#queue;
-        if (this.element.hidden || isBusy || counts.failed + counts.interrupted + this.#unsent.fileCount > 0) return;
+        const {isBusy, counts, scanProblem} = this.#queue;
+        if (this.element.hidden || isBusy || scanProblem) return;
+        if (counts.failed + counts.interrupted + this.#unsent.fileCount > 0) return;
         this.#closeTimer = setTimeout(() => {
             if (this.element.matches(":hover, :has(:focus-visible)")) this.#closeLater();
             else this.#close();
@@ -109,19 +110,22 @@ export class UploadPanel {
 
     #refresh() {
         const queue = this.#queue;
+        const hasScan = queue.isScanning || queue.scanProblem !== null;
         // Closing leaves only interrupted uploads, so any other upload is new, even if it has already finished.
-        if (queue.uploads.length > queue.counts.interrupted) this.#isClosed = false;
-        this.element.hidden = queue.uploads.length + this.#unsent.fileCount === 0 || this.#isClosed;
+        if (hasScan || queue.uploads.length > queue.counts.interrupted) this.#isClosed = false;
+        this.element.hidden = (!hasScan && queue.uploads.length + this.#unsent.fileCount === 0) || this.#isClosed;
         this.element.classList.toggle("busy", queue.isBusy);
         this.#title.textContent = this.#describe();
         this.#detail.textContent = this.#describeSpeed();
-        this.#bar.value = queue.progress;
+        // The total is unknown during a scan.
+        const progress = queue.isBusy && !queue.isScanning ? queue.progress : null;
+        setAttributes(this.#bar, {value: progress});
         this.#failure.hidden = queue.counts.failed === 0;
         this.#reason.textContent = this.#describeFailure();
         this.#cancel.hidden = this.#pause.hidden = !queue.isBusy;
         this.#showPause();
         this.#interrupted.hidden = queue.counts.interrupted === 0;
-        setTitleProgress(queue.isBusy ? queue.progress : null);
+        setTitleProgress(progress);
         this.#list.show(inOrder(queue.uploads));
         this.#list.forEachRow((row, upload) => this.#update(row, upload));
         this.#closeLater();
@@ -136,13 +140,14 @@ export class UploadPanel {
     }
 
     #describe() {
-        const {counts, uploads, isBusy, isPaused} = this.#queue;
+        const {counts, uploads, isBusy, isPaused, scanProblem} = this.#queue;
         if (isBusy && isPaused) return "Uploads paused";
         if (isBusy) {
             const remaining = counts.waiting + counts.sending + counts.retrying;
-            return `Uploading ${format.count(remaining, "file")}`;
+            return remaining === 0 ? "Preparing upload…" : `Uploading ${format.count(remaining, "file")}`;
         }
         if (counts.failed > 0) return `${format.count(counts.failed, "upload")} failed`;
+        if (scanProblem) return "Upload incomplete";
         if (counts.done === 0 && counts.interrupted > 0) {
             return `${format.count(counts.interrupted, "upload")} interrupted`;
         }
@@ -150,12 +155,15 @@ export class UploadPanel {
             return `${format.count(this.#unsent.fileCount, "file")} not uploaded`;
         }
         if (counts.done === 0 && uploads.length > 0) return "Uploads cancelled";
-        return `${format.count(counts.done, "file")} uploaded`;
+        const rest = ["cancelled", "interrupted"].filter(state => counts[state] > 0)
+            .map(state => `, ${format.number(counts[state])} ${state}`);
+        return `${format.count(counts.done, "file")} uploaded${rest.join("")}`;
     }
 
     #describeSpeed() {
         const {isBusy, isPaused, progress, secondsLeft, speed, counts, compared} = this.#queue;
-        if (!isBusy) return "";
+        if (!isBusy) return this.#queue.scanProblem ?? "";
+        if (this.#queue.isScanning) return "Scanning files…";
         if (isPaused) return `${Math.floor(progress * 100)}% done`;
         if (compared !== null) return `Verifying: ${Math.floor(compared * 100)}%`;
         if (counts.retrying > 0 && counts.sending === 0) return "Waiting for the server";

@@ -41,6 +41,8 @@ export class UploadQueue extends EventTarget {
     counts = {interrupted: 0, waiting: 0, sending: 0, retrying: 0, done: 0, failed: 0, cancelled: 0};
     speed = new SpeedMeter();
     isPaused = false;
+    /** Why some chosen files never reached the queue, or null. */
+    scanProblem = null;
     username;
     /** Resolves while this user is signed in. */
     isOpen = Promise.resolve();
@@ -48,6 +50,8 @@ export class UploadQueue extends EventTarget {
     #opening = null;
     #record;
     #semaphore = new Semaphore(maxConnections);
+    /** An AbortController for each running `scan`. */
+    #scans = new Set();
     #waiting = [];
     #running = new Set();
     /** For each drive that is over its quota, the `{size, problem}` of the smallest rejected file. */
@@ -63,7 +67,25 @@ export class UploadQueue extends EventTarget {
     }
 
     get isBusy() {
-        return this.counts.waiting + this.counts.sending + this.counts.retrying > 0;
+        return this.isScanning || this.counts.waiting + this.counts.sending + this.counts.retrying > 0;
+    }
+
+    get isScanning() {
+        return this.#scans.size > 0;
+    }
+
+    /** Runs `work(signal)`, which finds files and adds them. The queue is busy until it ends or is cancelled. */
+    async scan(work) {
+        const scan = new AbortController();
+        this.#scans.add(scan);
+        this.#changed();
+        try {
+            await work(scan.signal);
+        } catch (error) {
+            if (!scan.signal.aborted) this.scanProblem = `Couldn’t upload all files. ${error.message}`;
+        }
+        this.#scans.delete(scan);
+        this.#changed();
     }
 
     /** The progress of verifying resumed uploads, from 0 to 1, or null if none is being verified. */
@@ -135,6 +157,10 @@ export class UploadQueue extends EventTarget {
     }
 
     cancelAll() {
+        if (this.isScanning) this.scanProblem = "Cancelled before all files were found";
+        for (const scan of this.#scans) scan.abort();
+        this.#scans.clear();
+        this.#changed();
         for (const upload of this.uploads) if (upload.state !== "interrupted") this.cancel(upload);
     }
 
@@ -206,6 +232,7 @@ export class UploadQueue extends EventTarget {
         this.#totalCost = this.uploads.filter(({state}) => state !== "interrupted")
             .reduce((sum, upload) => sum + costOf(upload), 0);
         this.#finishedCost = 0;
+        this.scanProblem = null;
         this.#fullDrives.clear();
         this.#changed();
     }

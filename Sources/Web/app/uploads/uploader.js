@@ -22,22 +22,24 @@ export class Uploader extends EventTarget {
     async upload(batches, folder) {
         if (!this.#queue.isBusy) this.#queue.clear();
         const plan = new UploadPlan(folder);
-        try {
-            for await (const batch of batches) {
-                this.#queue.add(await this.#whileSignedIn(() => plan.add(batch)));
-            }
-            await this.#queue.isOpen;
+        await this.#queue.scan(async signal => {
+            const step = async work => {
+                const result = await this.#whileSignedIn(work);
+                signal.throwIfAborted();
+                return result;
+            };
+            for await (const batch of batches) this.#queue.add(await step(() => plan.add(batch)));
             if (plan.conflicts.length > 0) {
-                const choice = await promptForConflict(plan.conflicts.map(({file}) => file), folder);
+                const files = plan.conflicts.map(({file}) => file);
+                const choice = await step(() => promptForConflict(files, folder));
                 if (choice === "replace" || choice === "keep") this.#queue.add(plan.resolve(choice));
+                else toast(`Skipped ${format.items(files)}`);
             }
             plan.finish();
             this.dispatchEvent(new CustomEvent("planned", {detail: plan.origins}));
-            for (const path of plan.emptyFolders) await this.#whileSignedIn(() => drive.ensureFolder(path));
+            for (const path of plan.emptyFolders) await step(() => drive.ensureFolder(path));
             if (plan.unchangedCount > 0) toast(`Skipped ${format.count(plan.unchangedCount, "unchanged file")}`);
-        } catch (error) {
-            showError(error, "Couldn’t upload all files");
-        }
+        });
     }
 
     /** Runs `work`. If the session expires, retries after the same user has signed in again. */
