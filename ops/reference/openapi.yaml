@@ -1137,7 +1137,7 @@ paths:
         - {$ref: "#/components/parameters/id"}
       responses:
         "200":
-          description: The activity. Only the last write to each file counts
+          description: The activity. An overwrite counts as long as the replaced version is kept
           content:
             application/json:
               schema:
@@ -2065,10 +2065,11 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [restored, failed]
+                required: [restored, failed, truncated]
                 properties:
                   restored: {type: integer}
                   failed: {type: integer}
+                  truncated: {type: boolean, description: "Whether only the newest 10,000 entries of the trash were examined"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/trash/{id}/restore:
     post:
@@ -2689,7 +2690,8 @@ components:
         mime_type: {type: string}
         content_hash: {type: string, nullable: true, description: "The SHA-256 of the concatenated SHA-256s of each 4 MiB block. If null, compute it from /v1/files/{id}/sums"}
         owner: {type: string}
-        uploaded_by: {type: string}
+        uploaded_by: {type: string, description: "Who saved the content, or last changed the folder. Renaming, moving and restoring a file keep it"}
+        uploaded_at: {type: string, format: date-time, description: When the file's current version was stored}
         sent_by:
           type: string
           description: The unverified name that the sender gave, if the file arrived through a file request

@@ -17,6 +17,8 @@ extension DriveAccess {
         package var precondition = ItemPrecondition.absent
         /// Whether this belongs to a larger copy that is already in the audit log.
         var isPart = false
+        /// Whether this is a step of a move, so that the file keeps its author.
+        var isMove = false
 
         package init(
             _ source: ItemPath, in sourceDrive: BucketName, to target: ItemPath,
@@ -60,6 +62,8 @@ extension DriveAccess {
         }
         try await self.drive(copy.sourceDrive, for: copy.subject, deadline: loop.now + stepTimeout)
             .checkLocks(toRemove: copy.source)
+        var copy = copy
+        copy.isMove = true
         let file = try await self.copy(file: source.item, copy, on: loop, stepTimeout: stepTimeout)
         let original = DriveItem(source.item.number, in: copy.sourceDrive)
         if file.item.created == file.item.updated {
@@ -189,6 +193,7 @@ extension DriveAccess {
         }
         var upload = Upload(to: copy.target, in: copy.targetDrive, by: copy.subject)
         upload.details = file.details
+        if !copy.isMove { upload.details.author = nil }
         upload.createsParents = copy.createsParents
         upload.precondition = copy.precondition
         return try await self.transfer(

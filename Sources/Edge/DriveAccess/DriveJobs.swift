@@ -353,6 +353,7 @@ package struct DriveJobs: Sendable {
             by: try await self.current())
         copy.createsParents = true
         copy.isPart = true
+        copy.isMove = job.isMove
         do throws(DriveError) {
             return try await self.drives.copy(
                 copy, on: self.loop, stepTimeout: Self.stepTimeout

@@ -31,6 +31,15 @@ extension DriveWorld {
 }
 
 @Suite struct HistoryAllowanceTests {
+    @Test func `changing a file's metadata keeps its author`() throws {
+        let (world, bob) = (try DriveWorld(), user("bob"))
+        try world.change(world.put(path("a"), size: 1))
+        try world.change(SetGrant(.editor, to: bob, on: path(""), in: world.drive, by: ada))
+        let command = SetFileMetadata(path("a"), in: world.drive, by: bob, isExecutable: true)
+        let item = try world.change(command).item
+        #expect([item.author, item.updatedBy] == [ada, bob])
+    }
+
     @Test func `a flood of saves evicts only short-lived versions`() throws {
         let world = try DriveWorld(quotaBytes: 1_000)
         try world.save("old", 200)

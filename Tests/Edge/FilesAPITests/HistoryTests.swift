@@ -31,6 +31,40 @@ extension APIClient {
 }
 
 @Suite struct HistoryTests {
+    @Test func `a version stays credited to whoever saved it`() throws {
+        try APIClient.run { ada, ben in
+            let file = try await ada.create("ada/docs/a")
+            let docs = try await ada.id("ada/docs")
+            try await ada.grant("editor", on: docs, to: "ben")
+            func authors(_ file: String) async throws -> [String] {
+                let old = try await ben.get("files/\(file)/versions").rows(
+                    "versions", "uploaded_by")
+                return [try await ben.get("files/\(file)").string("uploaded_by")] + old
+            }
+            let saved = try await ben.get("files/\(file)").value("updated_at")
+            try await ben.expect(200, "PATCH files/\(file)", ["name": "b"]).has([
+                "uploaded_by": "ada", "uploaded_at": saved,
+            ])
+            for action in ["delete", "restore"] { try await ben.batch([(action, file)]) }
+            try await ben.put("\(docs)/b", "second")
+            expectEqual(try await authors(file), ["ben", "ada"])
+            let first = try #require(try await ben.versionIDs(file).first)
+            try await ben.call("POST", "/v1/files/\(file)/versions/\(first)/restore")
+            expectEqual(try await authors(file), ["ada", "ben", "ada"])
+            for folder in [docs, "ben:1"] {
+                try await ben.expect(
+                    201, "POST files/\(file)/copy", ["parent_id": .text(folder), "name": "copy"]
+                ).has(["uploaded_by": "ben"])
+            }
+            try await ben.expect(200, "PATCH files/\(file)", ["parent_id": "ben:1"])
+            expectEqual(try await authors(try await ben.id("ben/b")), ["ada", "ben", "ada"])
+
+            let other = try await ada.create("ada/docs/other")
+            try await ben.expect(200, "PATCH files/\(other)", ["name": "copy", "replace": true])
+            expectEqual(try await authors(try await ada.id("ada/docs/copy")), ["ada", "ben"])
+        }
+    }
+
     @Test
     func `saving evicts the oldest versions at their limit, and managers can delete versions`()
         throws

@@ -62,6 +62,8 @@ package struct CopyFile: DriveCommand {
         let head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
         var details = self.details ?? file.details
         details.contentHash = file.details.contentHash
+        // A restored version keeps its author. A copy is credited to the user who copies.
+        details.author = target.item?.number == item.number ? file.details.author : nil
         // Editors that save by copying don't supply details.
         return try tree.store(
             StoredFile(head: head, details: details), at: target, self.missingFolders,

@@ -321,7 +321,7 @@ final class DriveTree {
     func keepVersion(of item: Item, sharedBytes: UInt64) throws(StoreError) {
         guard let file = item.file else { return }
         let version = FileVersion(
-            file: file, updatedBy: item.updatedBy, replaced: self.entry.now,
+            file: file, updatedBy: item.author, replaced: self.entry.now,
             sharedBytes: sharedBytes)
         try self.allowance.evict(toFit: version.chargedBytes)
         try self.allowance.add(version, of: item.number)

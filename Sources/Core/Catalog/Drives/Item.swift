@@ -100,6 +100,9 @@ package struct Item: Equatable, Sendable {
         return Timestamp(milliseconds: nanoseconds / 1_000_000)
     }
 
+    /// Who saved the file's content, or who last changed the folder.
+    package var author: UserName { self.file?.details.author ?? self.updatedBy }
+
     package var isFolder: Bool { self.sums != nil }
     package var isPresent: Bool { self.state == .present }
 
@@ -192,7 +195,7 @@ extension UInt64 {
 /// A file's content and its client-supplied metadata.
 package struct StoredFile: Equatable, Sendable {
     package let head: ObjectHead
-    package let details: FileDetails
+    package internal(set) var details: FileDetails
 
     package init(head: ObjectHead, details: FileDetails) {
         self.head = head
@@ -213,6 +216,9 @@ package struct FileDetails: Equatable, Sendable {
     /// The unverified name of whoever sent the file through a file request, or `nil` if a user
     /// stored it. At most `maxSenderBytes`.
     package var sender: String?
+    /// Who saved the content. No client supplies it: the drive fills it in, unless the content was
+    /// moved or restored and already has an author.
+    package var author: UserName?
 
     package static let maxSenderBytes = 100
 
@@ -322,18 +328,13 @@ extension FolderSums: WireMessage {
 }
 
 extension FileDetails: WireMessage {
-    /// Bits of the flags byte. Details without a sender keep the encoding that predates it.
-    private static let isSymbolicLinkBit: UInt8 = 1
-    private static let hasSenderBit: UInt8 = 2
-
     package func encode(into writer: inout ByteWriter) {
         writer.writeOptional(self.modifiedNanoseconds) { $0.write($1) }
         writer.write(self.isExecutable)
-        writer.write(
-            (self.isSymbolicLink ? Self.isSymbolicLinkBit : 0)
-                | (self.sender == nil ? 0 : Self.hasSenderBit))
+        writer.write(self.isSymbolicLink)
         writer.writeOptional(self.contentHash) { $0.writeBytes($1) }
-        if let sender { writer.writeString(sender) }
+        writer.writeOptional(self.sender) { $0.writeString($1) }
+        writer.writeOptionalMessage(self.author)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -341,14 +342,11 @@ extension FileDetails: WireMessage {
             try reader.read()
         }
         self.isExecutable = try reader.readBool()
-        let at = reader.offset
-        let bits = try reader.read(UInt8.self)
-        guard bits <= Self.isSymbolicLinkBit | Self.hasSenderBit else {
-            throw .invalid(field: "file flags", offset: at)
-        }
-        self.isSymbolicLink = bits & Self.isSymbolicLinkBit != 0
+        self.isSymbolicLink = try reader.readBool()
         self.contentHash = try reader.readSHA256()
-        guard bits & Self.hasSenderBit != 0 else { return }
-        self.sender = try reader.readString(field: "sender", limit: Self.maxSenderBytes)
+        self.sender = try reader.readOptional { (reader) throws(FormatError) in
+            try reader.readString(field: "sender", limit: Self.maxSenderBytes)
+        }
+        self.author = try reader.readOptionalMessage()
     }
 }

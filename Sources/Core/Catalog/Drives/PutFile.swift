@@ -220,6 +220,8 @@ extension DriveTree {
         by subject: Subject, number: ItemNumber? = nil, sharedBytes: UInt64 = 0,
         mayBeAtomicSave: Bool = true
     ) throws(StoreError) -> DriveOutcome {
+        var file = file
+        file.details.author = file.details.author ?? subject.user
         if let before = found.item {
             try self.keepVersion(of: before, sharedBytes: sharedBytes)
             var item = before

@@ -200,6 +200,7 @@ extension DriveAccess {
         do throws(DriveError) {
             let place = try await self.find(file.path, in: drive, for: subject, deadline: deadline)
                 .place
+            details.author = place.item.author
             let isSame =
                 place.isPresent && place.item.file?.details == details
                 && file.path.names.last ?? place.item.name == place.item.name

@@ -117,7 +117,7 @@ enum FileDocument {
         members.add("parent_id", isTop ? .null : .text(self.id(item.folder, in: drive)))
         members.add("size", .size(item.bytes))
         members.add("owner", .text(owner.text))
-        members.add("uploaded_by", .text(item.updatedBy.text))
+        members.add("uploaded_by", .text(item.author.text))
         members.add("status", .text(isPresent ? "uploaded" : "deleted"))
         members.add("created_at", .text(ISOTime.text(item.created)))
         members.add("updated_at", .text(ISOTime.text(item.updated)))
@@ -126,6 +126,7 @@ enum FileDocument {
             let (head, details) = (file.head, file.details)
             members.add("mime_type", .text(item.name.mediaType(with: head.attributes)))
             members.add("content_hash", details.contentHash.map { .text(Hex.encode($0)) } ?? .null)
+            members.add("uploaded_at", .text(ISOTime.text(head.modified)))
             members.add("version_id", .text(head.version.description))
             members.add(
                 "modified_at",

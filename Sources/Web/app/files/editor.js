@@ -154,7 +154,7 @@ class Editor {
     async #resolveConflict(theirs, bytes) {
         const {file} = theirs;
         const choice = await ask(`“${file.name}” has changed`,
-            `${file.uploaded_by} saved another version on ${format.fullDate(file.updated_at)}. `
+            `${file.uploaded_by} saved another version on ${format.fullDate(file.uploaded_at)}. `
             + "If you replace it, it stays in the version history.",
             {text: "Replace", outcome: "replace"}, {text: "Keep both", outcome: "copy", kind: "primary"});
         if (choice === "replace") return overwrite(file, bytes);

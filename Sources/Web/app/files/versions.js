@@ -13,7 +13,7 @@ import {viewerOf} from "./file-types.js";
 export async function showVersions(file, feed) {
     let versions;
     try {
-        versions = await drive.versionsOf(file);
+        [file, versions] = await Promise.all([drive.get(file.id), drive.versionsOf(file)]);
     } catch (error) {
         showError(error, `Couldn’t load the version history of “${file.name}”`);
         return;
@@ -43,7 +43,7 @@ export async function showVersions(file, feed) {
         opened.close(null);
         await showVersions(file, feed);
     };
-    const latest = createRow(file.updated_at, format.author(file), file.size,
+    const latest = createRow(file.uploaded_at, format.author(file), file.size,
         element("span", {class: "tag"}, "Current"));
     const viewer = new DriveViewer({onShow: () => {}, onClose: () => viewer.hide()});
     const older = versions.map(version => createRow(version.uploaded_at, format.author(version), version.size,
