@@ -145,7 +145,7 @@ def test_a_file_request_accepts_files_and_explains_why_a_folder_fails(ada, visit
     visitor.press("Remove private.txt")
     visitor.expect_accessible()
     visitor.press("Upload")
-    expect(visitor.page.get_by_role("status")).to_have_text("Uploaded 1 file.")
+    expect(visitor.page.get_by_role("status")).to_have_text("Uploaded 1 of 2 files.")
     expect(visitor.alert).to_contain_text("Couldn’t upload “album”. It is a folder")
     ada.open("trip")
     expect(ada.page.get_by_role("row").filter(has=ada.link("from outside.txt"))).to_contain_text("Eve Ng (guest)")
@@ -288,3 +288,86 @@ def test_shared_by_me_counts_links_and_can_delete_one(ada, user, trip):
     expect(ada.text("first", exact=True)).to_be_hidden()
     ada.key("Escape")
     expect(row.get_by_role("gridcell", name="1 link", exact=True)).to_be_visible()
+
+
+def test_no_link_can_be_copied_while_its_settings_are_unsaved(ada, user, trip):
+    ada.open_sharing("trip")
+    ada.create_link("public")
+    for opener in ("Create link", "Edit “public”"):
+        ada.press(opener)
+        ada.field("Password").fill("open sesame")
+        expect(ada.page.get_by_role("button", name="Copy link", disabled=False)).to_have_count(0)
+        ada.expect_accessible()
+        ada.press("Cancel")
+    expect(ada.button("Copy link “public”")).to_be_enabled()
+    assert [link["label"] for link in user.send("GET", f"{trip}/links")["links"]] == ["public"]
+
+
+@pytest.mark.parametrize("terms", [{"role": "uploader"}, {"label": "eve", "password": "open sesame"}])
+def test_copy_link_adds_no_open_link_beside_a_restricted_one(ada, user, trip, terms):
+    user.send("POST", f"{trip}/links", terms, status=201)
+    ada.menu_item("trip", "Copy link").click()
+    expect(ada.heading("Share “trip”")).to_be_visible()
+    assert len(user.send("GET", f"{trip}/links")["links"]) == 1
+
+
+def test_a_grant_has_the_role_and_expiry_that_the_dialog_shows(ada, user, trip, friend):
+    terms = {"username": friend.name, "role": "viewer", "expires_at": "2100-01-01T12:00:00Z"}
+    user.send("POST", f"{trip}/grants", terms, status=None)
+    ada.open_sharing("trip")
+    role = ada.field(f"Role for {friend.name}")
+    expect(role).to_have_value("viewer")
+    user.send("DELETE", f"{trip}/grants/{friend.name}", status=None)
+    held = []
+    ada.page.route("**/grants", lambda route: held.append(route), times=1)
+    role.select_option("manager")
+    role.select_option("editor")
+    ada.expect_accessible()
+    held[0].continue_()
+    for title in ("can edit and share", "can edit"):
+        expect(ada.text(f"{friend.name}: {title}", exact=True)).to_be_visible()
+    (grant,) = user.send("GET", f"{trip}/grants")["grants"]
+    assert (grant["role"], str(grant.get("expires_at"))[:4]) == ("editor", "2100")
+
+    ada.allow.append("status of 403")
+    ada.page.route("**/grants", lambda route: route.fulfill(status=403))
+    role.select_option("viewer")
+    expect(role).to_have_value("editor")
+
+
+def test_the_trash_has_all_that_the_user_may_restore(user, friend, team, sign_in):
+    def delete(owner, path):
+        file = owner.send("PUT", f"content/{path}?parents=true", b"x", status=201)
+        owner.send("DELETE", f"files/{file['id']}")
+
+    for role in ("editor", "viewer"):
+        folder = user.send("POST", "folders", {"path": f"{user.name}/for-{role}"}, status=201)
+        user.send("POST", f"files/{folder['id']}/grants", {"username": friend.name, "role": role}, status=None)
+        delete(user, f"{folder['path']}/{role}.txt")
+    delete(user, f"{user.name}/private.txt")
+    bob = sign_in(friend, allow=["status of 500"])
+    broken = re.compile(rf"/v1/trash\?drive={user.name}&")
+    bob.page.route(broken, lambda route: route.fulfill(status=500))
+    bob.open("Trash")
+    expect(bob.alert).to_contain_text("Couldn’t load the deleted items of “for-editor”")
+    expect(bob.heading("Trash is empty")).to_be_hidden()
+    names = bob.page.locator(".trash .names > span")
+    delete(friend, f"{team}/team.txt")
+    expect(names).to_have_text(["team.txt"])
+    bob.expect_accessible()
+    bob.page.unroute(broken)
+    delete(friend, f"{friend.name}/own.txt")
+    expect(names).to_have_count(3)
+    expect(bob.alert).to_be_hidden()
+    expect(bob.page.get_by_role("row").filter(has_text="editor.txt")).to_contain_text("for-editor")
+    bob.press("Empty trash")
+    bob.expect_accessible()
+    bob.press_in_dialog("Delete permanently")
+    expect(names).to_have_count(2)
+    bob.select("team.txt")
+    bob.select("editor.txt")
+    expect(bob.button("Delete permanently")).to_be_hidden()
+    bob.press("Restore")
+    expect(bob.heading("Trash is empty")).to_be_visible()
+    user.send("GET", f"files?path={user.name}/for-editor/editor.txt")
+    friend.send("GET", f"files?path={team}/team.txt")

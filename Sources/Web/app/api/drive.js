@@ -146,10 +146,10 @@ export function nestedLinksOf(file) {
     return send("GET", `files/${file.id}/nested-links`);
 }
 
-export async function* pagesOfTrash({signal} = {}) {
+export async function* pagesOfTrash(drive, {signal} = {}) {
     let cursor;
     do {
-        const page = await send("GET", "trash", {query: {limit: trashPageSize, cursor}, signal});
+        const page = await send("GET", "trash", {query: {drive, limit: trashPageSize, cursor}, signal});
         yield page.files;
         cursor = page.next_cursor;
     } while (cursor);

@@ -12,6 +12,8 @@ export class RoleList {
     #form;
     #list = element("ul", {class: "plain-list"});
     #picker;
+    /** The last change. Arrow keys step through the roles, and an earlier request must not overtake a later one. */
+    #saving = Promise.resolve();
 
     /**
      * Options: the field's `label` and the form's `action`; the available `roles`; `set(name, role)`; `remove(name)`;
@@ -42,6 +44,7 @@ export class RoleList {
     async #add(role) {
         const recipient = await this.#picker.resolve();
         if (!recipient) throw new Error(`Couldn’t find “${this.#picker.input.value.trim()}”`);
+        await this.#saving;
         await this.#options.set(recipient.name, role);
         this.#form.reset();
         this.focus();
@@ -57,21 +60,32 @@ export class RoleList {
     }
 
     #createControls(name, role, control) {
+        const change = async (menu, wanted) => {
+            if (await this.#change(name, wanted)) role = wanted;
+            else if (menu.value === wanted) menu.value = role;
+        };
         return [
             select(this.#options.roles, role, {"aria-label": `Role for ${name}`,
-                onchange: event => this.#change(name, event.target.value)}),
+                onchange: ({target, target: {value}}) => this.#enqueue(() => change(target, value))}),
             control,
-            iconButton("close", this.#options.removeLabel(name), () => this.#remove(name)),
+            iconButton("close", this.#options.removeLabel(name), () => this.#enqueue(() => this.#remove(name))),
         ];
     }
 
+    #enqueue(work) {
+        this.#saving = this.#saving.then(work);
+    }
+
+    /** @returns whether the role was saved */
     async #change(name, role) {
         try {
             await this.#options.set(name, role);
             toast(`${name}: ${titleOfRole(role).toLowerCase()}`);
+            return true;
         } catch (error) {
             showError(error, `Couldn’t change the role for ${name}`);
-            await this.#options.load();
+            this.#enqueue(this.#options.load);
+            return false;
         }
     }
 

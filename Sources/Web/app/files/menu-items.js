@@ -14,8 +14,8 @@ export function menuItems(files, {role, actions, rename, share}) {
     return [
         isOne && canShare({role}) && {text: "Share", icon: "share", run: () => share(files[0])},
         isOne && (canShare({role})
-            ? {text: "Copy link", icon: "link", isMenuOnly: true,
-                run: async () => (await loadDeferred()).copyLink(files[0])}
+            ? {text: "Copy link for anyone to view", icon: "link", isMenuOnly: true,
+                run: async () => (await loadDeferred()).copyLink(files[0], share)}
             : {text: "Copy internal link", icon: "link", isMenuOnly: true,
                 run: async () => (await loadDeferred()).copyInternalLink(files[0])}),
         {text: "Download", icon: "download", run: () => actions.download(files)},

@@ -42,14 +42,27 @@ export class LinksSection {
     async load() {
         try {
             this.#list.replaceChildren(...(await linksTo(this.#file)).map(link => this.#createRow(link)));
+            this.#updateRows();
         } catch (error) {
             showError(error, "Couldn’t load links");
         }
     }
 
+    #show(content, link) {
+        this.#edited = link;
+        this.#new.replaceChildren(content);
+        this.#updateRows();
+    }
+
+    /** While a form is open, a copied link would lack the settings on the screen, and "Edit" would discard them. */
+    #updateRows() {
+        for (const control of this.#list.querySelectorAll("button:not(:last-child)")) {
+            control.disabled = this.#new.querySelector("form") !== null;
+        }
+    }
+
     #showCreateButton() {
-        this.#edited = null;
-        this.#new.replaceChildren(button("Create link", () => this.#edit(null), {icon: "link"}));
+        this.#show(button("Create link", () => this.#edit(null), {icon: "link"}), null);
     }
 
     /** Closes the form and returns the focus to the button that opened it. */
@@ -64,9 +77,8 @@ export class LinksSection {
     }
 
     #edit(link) {
-        this.#edited = link;
         const form = this.#createForm(link);
-        this.#new.replaceChildren(form);
+        this.#show(form, link);
         form.elements.label.focus();
         form.scrollIntoView({block: "nearest"});
     }
@@ -120,7 +132,8 @@ export class LinksSection {
 
     async #copy(link, name) {
         try {
-            this.#showURL(await revealLink(this.#file, link), link).click();
+            const revealed = await revealLink(this.#file, link);
+            if (!this.#new.querySelector("form")) this.#showURL(revealed, link).click();
         } catch (error) {
             showError(error, `Couldn’t copy “${name}”`);
         }
@@ -131,11 +144,10 @@ export class LinksSection {
      * @returns the button that copies the URL
      */
     #showURL(link, opener = null) {
-        this.#edited = link;
         // Use the origin that works for this user.
         const shown = copyField("Link URL", edgeURL(link.path));
         const done = button("Done", () => this.#close(opener, "Copy link"));
-        this.#new.replaceChildren(element("div", {class: "result"}, shown, done));
+        this.#show(element("div", {class: "result"}, shown, done), link);
         const copy = shown.querySelector("button");
         copy.focus();
         return copy;
@@ -147,7 +159,7 @@ export class LinksSection {
             `Created by ${link.created_by} on ${format.day(link.created_at)}`,
             link.expires_at && `expires on ${format.day(link.expires_at)}`,
             link.password && "password protected",
-            link.role === "uploader" && "file request",
+            {viewer: "can view", uploader: "file request", editor: "can edit"}[link.role],
             link.max_downloads && `${link.downloads} of ${format.count(link.max_downloads, "download")}`,
             link.detail && `inactive: ${link.detail}`,
             !link.copyable && "can’t be shown again",

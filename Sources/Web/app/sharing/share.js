@@ -16,9 +16,9 @@ export async function showShareDialog(file, user) {
     const links = new LinksSection(file);
     const opened = openDialog({
         title: `Share “${file.name}”`, kind: "sharing", content: [users.element, links.element],
+        // Only the sections' forms create access: a button here would ignore what has been typed into them.
         buttons: [
             button("Copy internal link", () => copyInternalLink(file), {title: "Works only for users with access"}),
-            button("Copy link", () => copyLink(file).then(() => links.load()), {kind: "primary"}),
         ],
     });
     users.focus();
@@ -29,11 +29,17 @@ export async function showShareDialog(file, user) {
 /** Lookups in progress by file ID, so that a double click creates only one link. */
 const lookups = new Map();
 
-/** Copies a link with which anyone can view the file, and creates it first if necessary. */
-export async function copyLink(file) {
+/**
+ * Copies a link with which anyone can view the file, and creates it if the file has no links.
+ *
+ * @param share opens the share dialog, if the user has to choose the link
+ */
+export async function copyLink(file, share) {
     if (!lookups.has(file.id)) lookups.set(file.id, viewLink(file).finally(() => lookups.delete(file.id)));
     try {
-        await copy(lookups.get(file.id));
+        const pending = lookups.get(file.id);
+        await copy(pending);
+        if (!await pending) share(file);
     } catch (error) {
         showError(error, `Couldn’t create a link to “${file.name}”`);
     }
@@ -44,15 +50,18 @@ export function copyInternalLink(file) {
     return copy(Promise.resolve({path: `/ui/${linkToFile(file)}`, note: "It works only for users with access"}));
 }
 
-/** A link with a label or a download limit is meant for particular visitors, so it isn't reused. */
+/** Returns null if the file has a restricted link or a file request, which an open link would bypass. */
 async function viewLink(file) {
-    const known = (await linksTo(file)).find(link =>
-        link.role === "viewer" && link.copyable && !link.detail && !link.label && !link.max_downloads);
+    const links = await linksTo(file);
+    const isOpen = link => link.role === "viewer" && link.copyable
+        && !(link.detail || link.label || link.max_downloads || link.password || link.expires_at);
+    if (!links.every(isOpen)) return null;
+    const [known] = links;
     const {path} = await (known ? revealLink(file, known) : createLink(file, {}));
-    return {path, note: `Anyone with the link${known?.password ? " and its password" : ""} can view`};
+    return {path, note: "Anyone with the link can view"};
 }
 
-/** @param pending a promise of `{path, note}`; Safari allows writing to the clipboard only during the click */
+/** @param pending a promise of `{path, note}` or null; Safari allows writing to the clipboard only during the click */
 async function copy(pending) {
     const text = pending.then(({path}) => new Blob([edgeURL(path)], {type: "text/plain"}));
     // `pending` reports its error below.
@@ -63,6 +72,7 @@ async function copy(pending) {
     } catch {
         isCopied = false;
     }
+    if (!await pending) return;
     const {path, note} = await pending;
     if (isCopied) return void toast(`Link copied. ${note}`);
     const shown = copyField("Link URL", edgeURL(path));

@@ -9,12 +9,14 @@ import {toast, showError} from "../components/toasts.js";
 import {iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
-import {rolesFor} from "../core/roles.js";
+import {rolesFor, titleOfRole} from "../core/roles.js";
 
 export class UsersSection {
     #file;
     #user;
     #list;
+    /** The listed grants on the file itself. */
+    #grants = [];
 
     constructor(file, user) {
         this.#file = file;
@@ -22,7 +24,9 @@ export class UsersSection {
         this.#list = new RoleList({
             label: "User or team", action: "Share", roles: rolesFor(file), exclude: ({name}) => name === user.username,
             removeLabel: name => `Stop sharing with ${name}`,
-            set: (name, role) => grant(file, name, role),
+            // Without the listed date, a grant that has expired or was revoked since would return without an expiry.
+            set: (name, role) => grant(file, name, role,
+                this.#grants.find(({username}) => username === name)?.expires_at ?? undefined),
             remove: async name => {
                 await revoke(file, name);
                 toast(`“${file.name}” is no longer shared with ${name}`);
@@ -42,6 +46,7 @@ export class UsersSection {
     async load() {
         try {
             const [grants, known] = await Promise.all([grantsOn(this.#file), teams()]);
+            this.#grants = grants.filter(({through}) => through.id === this.#file.id);
             const displayNames = new Map([...grants, ...known, this.#user]
                 .map(({username, name, display_name: displayName}) => [username ?? name, displayName]));
             const teamNames = known.map(({name}) => name);
@@ -81,7 +86,7 @@ export class UsersSection {
             content: field("Expiry date", "expires_at", {
                 type: "date", value: given.expires_at ? format.inputDay(new Date(given.expires_at)) : "",
                 min: format.inputDay(new Date()), max: "2200-01-01",
-                hint: "Access ends after this day. Leave empty for no expiry",
+                hint: `${titleOfRole(given.role)} until the end of this day. Leave empty for no expiry`,
             }),
             save: ({expires_at: day}) =>
                 grant(this.#file, username, given.role, day ? new Date(`${day}T23:59:59`) : null),

@@ -1,4 +1,4 @@
-// The trash, from which items can be restored for 30 days.
+// The trash: all that the user may restore, in their own drive, in team drives and in shared folders.
 
 import * as drive from "../api/drive.js";
 import {showConfirmDialog} from "../components/dialog.js";
@@ -8,11 +8,15 @@ import {selectionBar} from "../components/selection-bar.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {locationOf} from "../core/locations.js";
+import {isOwn, locationOf, ownDrivePath} from "../core/locations.js";
+import {canEdit, canShare} from "../core/roles.js";
 import {FileActions} from "../files/actions.js";
 import {iconOf} from "../files/file-types.js";
+import {readShares} from "../sharing/received.js";
+import {Semaphore} from "../uploads/semaphore.js";
 
-const refreshDelayMilliseconds = 500;
+const refreshDelayMilliseconds = 2_000;
+const maxConcurrentRequests = 4;
 
 export class TrashView {
     element;
@@ -21,46 +25,86 @@ export class TrashView {
     #grid;
     #bar = element("div", {class: "bar"});
     #message = element("div", {class: "message"});
+    #warning = element("div", {class: "failure", role: "alert", hidden: true});
     #empty;
+    #received;
+    /** The deleted files by drive. */
+    #files = new Map();
+    /** Aborts the load in progress, or is null. */
+    #loading = null;
     #timer = null;
     #lifetime = new AbortController();
 
-    constructor({feed, refresh}) {
+    constructor({feed, notifications, received, refresh}) {
+        this.#received = received;
         this.#refresh = refresh;
         this.#actions = new FileActions(feed);
         this.#grid = this.#createGrid();
-        this.#empty = button("Empty trash", () => this.#emptyAll(), {icon: "trash"});
+        this.#empty = button("Empty trash", () => this.#emptyAll(), {icon: "trash", disabled: true});
         this.element = element("div", {class: "view trash"},
             element("header", {class: "top"}, element("h1", {}, "Trash"),
                 element("div", {class: "tools"}, this.#empty), this.#bar),
-            this.#grid.element, this.#message);
+            this.#warning, this.#grid.element, this.#message);
         feed.addEventListener("changes", () => this.#refreshSoon(), {signal: this.#lifetime.signal});
+        notifications.addEventListener("change", () => this.#refreshSoon(), {signal: this.#lifetime.signal});
     }
 
     async open() {
+        this.#loading?.abort();
+        const {signal} = this.#loading = new AbortController();
+        const slots = new Semaphore(maxConcurrentRequests);
+        const failed = [];
+        const load = (name, title) => slots.run(() => this.#load(name, signal), signal).catch(() => failed.push(title));
+        const own = load(ownDrivePath(), "“My files”");
+        const shares = await readShares({signal}).catch(() => {
+            failed.push("some shared folders and team drives");
+            return this.#received.shares;
+        });
+        const others = Map.groupBy(shares.filter(share => share.kind === "folder" && canEdit(share)), drive.driveOf);
+        others.delete(ownDrivePath());
+        await Promise.all([own, ...[...others].map(([name, folders]) =>
+            load(name, folders.map(folder => `“${folder.name}”`).join(", ")))]);
+        if (signal.aborted) return;
+        this.#loading = null;
+        for (const name of this.#files.keys()) if (!isOwn(name) && !others.has(name)) this.#files.delete(name);
+        this.#warning.hidden = failed.length === 0;
+        this.#warning.replaceChildren(element("p", {}, `Couldn’t load the deleted items of ${failed.join(", ")}.`),
+            button("Retry", this.#refresh, {icon: "retry"}));
+        this.#show();
+    }
+
+    async #load(name, signal) {
         const files = [];
-        for await (const page of drive.pagesOfTrash({signal: this.#lifetime.signal})) {
-            files.push(...page);
-            this.#show([...files]);
+        // A reload keeps the old rows, and so the selection, until it has read all pages.
+        if (!this.#files.has(name)) this.#files.set(name, files);
+        for await (const page of drive.pagesOfTrash(name, {signal})) {
+            // Restoring an item needs access to its folder.
+            files.push(...page.filter(file => canEdit(file) && file.parent_id !== null));
+            if (files.length > 0) this.#show();
         }
+        this.#files.set(name, files);
     }
 
     close() {
         this.#lifetime.abort();
+        this.#loading?.abort();
         clearTimeout(this.#timer);
     }
 
     #refreshSoon() {
         this.#timer ??= setTimeout(() => {
             this.#timer = null;
-            this.#refresh();
+            if (this.#loading) this.#refreshSoon();
+            else this.#refresh();
         }, refreshDelayMilliseconds);
     }
 
-    #show(files) {
-        this.#grid.show(files);
-        this.#empty.disabled = files.length === 0;
-        this.#message.replaceChildren(...(files.length > 0 ? [] : [icon("trash"),
+    #show() {
+        const files = [...this.#files.values()].flat();
+        this.#grid.show(files.sort((one, two) => Date.parse(two.deleted_at) - Date.parse(one.deleted_at)));
+        this.#empty.disabled = !files.some(({path}) => isOwn(path));
+        const isEmpty = files.length === 0 && !this.#loading && this.#warning.hidden;
+        this.#message.replaceChildren(...(!isEmpty ? [] : [icon("trash"),
             element("h2", {}, "Trash is empty"),
             element("p", {}, "Items in the trash are permanently deleted after 30 days.")]));
     }
@@ -71,7 +115,7 @@ export class TrashView {
             columns: [
                 {key: "name", title: "Name", cell: file => element("div", {class: "names"},
                     element("span", {title: file.path}, file.name),
-                    element("small", {}, `${format.date(file.deleted_at)} · ${format.size(file.size)}`))},
+                    element("small", {}, `${format.date(file.deleted_at)} · ${locationOf(file)}`))},
                 {key: "place", title: "Original location", cell: file => element("span", {}, locationOf(file))},
                 {key: "modified", title: "Deleted", cell: file => element("span",
                     {title: format.fullDate(file.deleted_at)}, format.date(file.deleted_at))},
@@ -82,7 +126,7 @@ export class TrashView {
             onSelect: files => this.#showBar(files),
             onMenu: (files, place) => openMenu(this.#menuItems(files), place),
             onKey: (event, files) => {
-                if (event.key === "Delete" && files.length > 0) this.#deletePermanently(files);
+                if (event.key === "Delete" && files.length > 0 && files.every(canShare)) this.#deletePermanently(files);
             },
         });
     }
@@ -90,8 +134,9 @@ export class TrashView {
     #menuItems(files) {
         return [
             {text: "Restore", icon: "restore", run: () => this.#restore(files)},
-            {text: "Delete permanently", icon: "trash", kind: "danger", run: () => this.#deletePermanently(files)},
-        ];
+            files.every(canShare) && {text: "Delete permanently", icon: "trash", kind: "danger",
+                run: () => this.#deletePermanently(files)},
+        ].filter(Boolean);
     }
 
     #showBar(files) {
@@ -112,7 +157,8 @@ export class TrashView {
     }
 
     async #emptyAll() {
-        if (!await confirmDeletion("Permanently delete all items in the trash?")) return;
+        const note = this.#files.size > 1 ? "Items that belong to other users or teams stay in the trash. " : "";
+        if (!await confirmDeletion("Permanently delete all trash from “My files”?", note)) return;
         try {
             await drive.emptyTrash();
         } catch (error) {
@@ -122,8 +168,8 @@ export class TrashView {
     }
 }
 
-async function confirmDeletion(question) {
-    return await showConfirmDialog(question, element("p", {}, "This can’t be undone."), [
+async function confirmDeletion(question, note = "") {
+    return await showConfirmDialog(question, element("p", {}, `${note}This can’t be undone.`), [
         {text: "Cancel", outcome: null},
         {text: "Delete permanently", outcome: "delete", kind: "primary danger"},
     ]) === "delete";
