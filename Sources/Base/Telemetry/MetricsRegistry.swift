@@ -11,7 +11,7 @@ import Synchronization
 /// The same name and labels always return the same metric. A name has one type and one help text.
 /// Labels must have low cardinality (a node, a group, a method), and never hold keys or users.
 package struct MetricsRegistry: Sendable {
-    /// The maximum number of series. Exceeding it indicates a badly chosen label, and traps.
+    /// The maximum number of series. Further metrics work, but aren't exposed.
     package static let seriesLimit = 20_000
 
     private let families: Families
@@ -76,7 +76,7 @@ package struct MetricsRegistry: Sendable {
             if let known = families[name]?.series[rendered] { return known }
             let metric = make()
             let series = families.values.reduce(0) { $0 + $1.series.count }
-            invariant(series < Self.seriesLimit, "\(name) exceeds the limit on metric series")
+            guard series < Self.seriesLimit else { return metric }
             families[name, default: Family(kind: metric.kind, help: help)].series[rendered] = metric
             return metric
         }

@@ -162,7 +162,7 @@ extension ClusterClient {
         switch error {
         case .refused(let code, _): code == MetaCallRefusal.outcomeUnknown
         case .unreachable, .deadlineExceeded, .connectionLost, .overloaded, .cancelled,
-            .shuttingDown, .malformed, .tooLarge:
+            .shuttingDown, .malformed, .tooLarge, .responseTooLarge:
             error.mayHaveRun
         }
     }

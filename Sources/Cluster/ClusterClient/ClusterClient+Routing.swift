@@ -63,7 +63,7 @@ extension ClusterClient {
                 onError(error)
                 self.state.withLock { $0.routes.failed(route, for: group) }
                 if case .cancelled = error { throw .unavailable("the request was cancelled") }
-                if case .tooLarge = error { throw .malformed("\(error)") }
+                if error.isTooLarge { throw .malformed("\(error)") }
                 let isLoss = Self.mayHaveCrashed(route, request, error, after: resend?.lostLeader)
                 if isLoss, resend != nil { throw Self.twoLeadersLost }
                 if Self.isCommand(request), error == .deadlineExceeded(mayHaveRun: true) {
@@ -226,7 +226,7 @@ extension ClusterClient {
             case .deadlineExceeded where deadline - began >= self.settings.attemptTimeout / 2:
                 self.suspect(node)
             case .deadlineExceeded, .refused, .overloaded, .cancelled, .shuttingDown, .malformed,
-                .tooLarge:
+                .tooLarge, .responseTooLarge:
                 break
             }
             throw error

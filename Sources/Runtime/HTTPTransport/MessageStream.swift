@@ -53,7 +53,7 @@ final class MessageStream {
     /// the stream.
     func fillNow() throws(StreamError) -> Int? {
         let destination = self.received.freeSpace()
-        invariant(!destination.isEmpty, "parsers must reject input before the receive queue fills")
+        guard !destination.isEmpty else { throw .insecure("the receive queue is full") }
         guard let count = try self.stream.readNow(into: destination) else { return nil }
         self.received.wrote(count)
         self.unyieldedBytes += count

@@ -153,6 +153,8 @@ package enum RefusalCause: UInt8 {
     case overloaded = 1
     /// The server is shutting down.
     case shuttingDown = 2
+    /// The call has run, but its response exceeds a size limit.
+    case responseTooLarge = 3
 
     /// Longer messages are truncated to this size.
     static let messageLimitBytes = 4_096
@@ -168,6 +170,7 @@ package enum RefusalCause: UInt8 {
             return .refused(code: code, message: message)
         case .overloaded: return .overloaded
         case .shuttingDown: return .shuttingDown
+        case .responseTooLarge: return .responseTooLarge
         }
     }
 }

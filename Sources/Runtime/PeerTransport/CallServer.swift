@@ -212,10 +212,8 @@ struct CallServer: Sendable {
     }
 
     private mutating func stage(_ response: PeerResponse, to id: UInt64) {
+        guard !response.isTooLarge else { return self.refuse(id, .responseTooLarge) }
         let size = response.body.reduce(0) { $0 + $1.count }
-        invariant(
-            response.head.count <= PeerLimits.headLimitBytes && size <= PeerLimits.bodyLimitBytes,
-            "a response exceeds the size limits")
         let waits = size > PeerLimits.eagerBodyBytes
         let body = BodyAnnouncement(sizeBytes: size, waitsForCredit: waits)
         self.sendQueue.stage(.responseHead, isLast: size == 0, call: id) {

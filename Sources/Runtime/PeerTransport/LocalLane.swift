@@ -67,7 +67,9 @@ final class LocalLane: Sendable {
         self.arm(deadline)
         let task = self.context.loop.spawn {
             switch await self.responder.respond(to: request, from: self.caller) {
-            case .response(let response): self.finish(id, .success(response))
+            case .response(let response):
+                self.finish(
+                    id, response.isTooLarge ? .failure(.responseTooLarge) : .success(response))
             case .refused(let code, let message):
                 self.finish(id, .failure(.refused(code: code, message: message)))
             }

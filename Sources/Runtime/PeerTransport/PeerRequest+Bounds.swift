@@ -11,3 +11,11 @@ extension PeerRequest {
             ? .tooLarge(sizeBytes: size, limitBytes: PeerLimits.bodyLimitBytes) : nil
     }
 }
+
+extension PeerResponse {
+    /// Whether the response exceeds the size limits, so that its call fails.
+    package var isTooLarge: Bool {
+        self.head.count > PeerLimits.headLimitBytes
+            || self.body.reduce(0) { $0 + $1.count } > PeerLimits.bodyLimitBytes
+    }
+}

@@ -173,6 +173,13 @@ package enum CallError: Error, Equatable, Sendable {
     case malformed(FormatError)
     /// The request exceeds a size limit. The call has not run.
     case tooLarge(sizeBytes: Int, limitBytes: Int)
+    /// The call has run, but its response exceeds a size limit.
+    case responseTooLarge
+
+    /// Whether a size limit was exceeded, which a retry would do again.
+    package var isTooLarge: Bool {
+        if case .tooLarge = self { true } else { self == .responseTooLarge }
+    }
 
     /// False if the call has certainly not run, so that retrying it is always safe.
     package var mayHaveRun: Bool {
@@ -182,7 +189,7 @@ package enum CallError: Error, Equatable, Sendable {
             .cancelled(let mayHaveRun):
             mayHaveRun
         // The responder ran. Only the refusal's code says how far it got.
-        case .refused, .malformed: true
+        case .refused, .malformed, .responseTooLarge: true
         }
     }
 }
@@ -199,6 +206,7 @@ extension CallError: CustomStringConvertible {
         case .cancelled: "cancelled"
         case .shuttingDown: "the node is shutting down"
         case .malformed(let error): "malformed response: \(error)"
+        case .responseTooLarge: "response too large"
         case .tooLarge(let sizeBytes, let limitBytes):
             "request too large (\(sizeBytes) bytes; the limit is \(limitBytes))"
         }

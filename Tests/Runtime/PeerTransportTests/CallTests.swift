@@ -348,6 +348,32 @@ import Testing
         }
     }
 
+    @Test func `an oversized response fails its call, and the next one succeeds`() throws {
+        let world = try PeerWorld()
+        let responder = ClosureResponder { request, _ in
+            let sizes = [
+                (PeerLimits.headLimitBytes + 1, 0), (0, PeerLimits.bodyLimitBytes + 1),
+                (PeerLimits.headLimitBytes, 0),
+            ]
+            let (head, body) = sizes[Int(request.kind)]
+            return .response(
+                PeerResponse(head: patterned(head), body: [Array(repeating: 0, count: body)]))
+        }
+        let asker = world.start(1, responder)
+        world.start(2, responder)
+        world.run { loop in
+            for node: UInt32 in [1, 2] {
+                for kind: UInt16 in 0...2 {
+                    let result = await asker.result(
+                        node, PeerRequest(kind: kind, head: []), within: .seconds(1), on: loop)
+                    let expected: Result<Int, CallError> =
+                        kind < 2 ? .failure(.responseTooLarge) : .success(PeerLimits.headLimitBytes)
+                    #expect(result.map(\.head.count) == expected)
+                }
+            }
+        }
+    }
+
     @Test func `a call to oneself is like any other`() throws {
         let world = try PeerWorld()
         let environments = world.machines.map(\.environment)

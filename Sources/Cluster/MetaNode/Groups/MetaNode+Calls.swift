@@ -124,7 +124,7 @@ extension MetaNode {
                 code: MetaCallRefusal.outcomeUnknown,
                 message: "cancelled before the outcome was known")
         }
-        return .response(PeerResponse(head: answer.encoded))
+        return .response(PeerResponse(fitting: answer.encoded))
     }
 
     /// Proposes commands in one entry, unless their deadline has passed, and waits for the results.

@@ -167,7 +167,7 @@ struct SnapshotFetch: Sendable {
                     deadline: self.environment.now + SnapshotLimits.callTimeout)
             } catch {
                 switch error {
-                case .refused, .malformed, .tooLarge, .shuttingDown, .cancelled:
+                case .refused, .malformed, .tooLarge, .responseTooLarge, .shuttingDown, .cancelled:
                     throw .call(error)
                 case .unreachable, .deadlineExceeded, .connectionLost, .overloaded:
                     guard attempt < SnapshotLimits.callAttempts else { throw .call(error) }

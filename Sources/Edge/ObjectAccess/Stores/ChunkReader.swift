@@ -235,7 +235,7 @@ extension CallError {
     /// Whether the call failed on this node, which says nothing about the store.
     fileprivate var isLocal: Bool {
         switch self {
-        case .cancelled, .shuttingDown, .tooLarge: true
+        case .cancelled, .shuttingDown, .tooLarge, .responseTooLarge: true
         case .unreachable, .deadlineExceeded, .refused, .connectionLost, .overloaded, .malformed:
             false
         }
