@@ -12,7 +12,7 @@ const settle = () => new Promise(setImmediate);
 
 /** Opens a shared folder in a tab that isn't the leader of the WebSocket, and counts the feed's events. */
 async function openTab(context, {isLeader, socketState}) {
-    const tab = {role: "viewer", events: [], longPolls: 0};
+    const tab = {role: "viewer", events: [], longPolls: 0, pages: []};
     const channels = [];
     globalThis.BroadcastChannel = class {
         constructor() { channels.push(this); }
@@ -28,7 +28,7 @@ async function openTab(context, {isLeader, socketState}) {
             tab.longPolls += 1;
             await new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
         }
-        return {ok: true, status: 200, headers: new Map(), json: async () => page(tab.role)};
+        return {ok: true, status: 200, headers: new Map(), json: async () => tab.pages.shift() ?? page(tab.role)};
     };
 
     const notifications = new Notifications(user);
@@ -75,4 +75,11 @@ test("a second tab reports a new role that is the first it hears of", async cont
     await tab.fromLeader(page("editor"));
     await tab.fromLeader(page("editor"));
     assert.deepEqual(tab.events, ["role"]);
+});
+
+test("one notification reads the feed to its end, through empty pages", async context => {
+    const tab = await openTab(context, {isLeader: true, socketState: "open"});
+    tab.pages = [{...page("viewer"), has_more: true}, {...page("viewer"), changes: [{kind: "left", id: "ada:3"}]}];
+    await tab.fromSocket({id: folder.id});
+    assert.deepEqual(tab.events, ["changes"]);
 });

@@ -94,14 +94,13 @@ export class ChangeFeed extends EventTarget {
             const count = this.#notifications.countFor(this.#id);
             const mustPoll = this.#notifications.state === "closed";
             try {
-                if (mustPoll && mayWait) await this.#longPoll(signal);
-                else await this.#next(signal, 0, failures);
+                const hasMore = await (mustPoll && mayWait ? this.#longPoll(signal) : this.#next(signal, 0, failures));
                 failures = 0;
                 isGone = false;
                 mayWait = mustPoll;
                 this.#setConnected(true);
                 onReady();
-                if (!mustPoll) await this.#notifications.next(this.#id, count, signal);
+                if (!mustPoll && !hasMore) await this.#notifications.next(this.#id, count, signal);
             } catch (error) {
                 if (signal.aborted || error.status === 401) break;
                 if (this.#folder && error.status === 404) {
@@ -144,6 +143,7 @@ export class ChangeFeed extends EventTarget {
         }
     }
 
+    /** Reads one page, and returns whether more follow. */
     async #next(signal, waitSeconds, failures) {
         const {min, max} = responseTimeoutMilliseconds;
         const timeoutMilliseconds = waitSeconds > 0 ? null : Math.min(min * 2 ** failures, max);
@@ -160,6 +160,7 @@ export class ChangeFeed extends EventTarget {
         if (this.#folder && cursor !== this.#cursor && message.changes.length === 0) message.reset = true;
         this.#cursor = cursor;
         this.#broadcast({...message, cursor});
+        return message.has_more;
     }
 
     #setConnected(isConnected) {
