@@ -304,7 +304,8 @@ let all: [Target] = [
     tests(
         "Tests/Core/CatalogTests",
         """
-        Catalog CatalogNames OrderedStorage Placement Primitives Signing TestSupport Wire
+        Catalog CatalogNames ClusterClient OrderedStorage PeerTransport Placement Primitives Signing
+        TestSupport Wire
         """, data: ["Recordings"]),
     tests("Tests/Core/ChunkProtocolTests", "ChunkProtocol Placement Primitives Wire"),
     tests(

@@ -1828,7 +1828,7 @@ paths:
                   maxItems: 10000
                   description: The SHA-256 of each chunk, in hexadecimal
                   items: {type: string, pattern: "^[0-9a-f]{64}$"}
-                mime_type: {type: string, maxLength: 256, nullable: true}
+                mime_type: {type: string, maxLength: 255, nullable: true}
                 modified_at:
                   type: string
                   format: date-time
@@ -2273,7 +2273,7 @@ components:
     session: {type: http, scheme: bearer}
   parameters:
     id: {name: id, in: path, required: true, schema: {type: string}, example: "ada:2"}
-    cursor: {name: cursor, in: query, schema: {type: string}, description: The next_cursor of the previous page}
+    cursor: {name: cursor, in: query, schema: {type: string}, description: "The next_cursor of the previous page. A page may be short or empty: only a null next_cursor ends a listing"}
     life:
       name: life
       in: query

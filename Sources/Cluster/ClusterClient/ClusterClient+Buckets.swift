@@ -9,15 +9,7 @@ extension ClusterClient {
         of owner: OwnerID, deadline: Instant
     ) async throws(ClusterError) -> [Bucket] {
         let buckets = try await self.gather(deadline: deadline) {
-            (group, last: Bucket?) async throws(ClusterError) in
-            let list = ListBuckets(owner: owner, after: last?.name)
-            let answer = try await self.query(
-                BucketsQuery(list), in: group, freshness: .linearizable, deadline: deadline)
-            guard let page = answer.found else {
-                throw .malformed("no bucket list from group \(group)")
-            }
-            return GroupPage(
-                rows: page.buckets, slots: page.slots, isLast: page.buckets.count < list.limit)
+            BucketsQuery(ListBuckets(owner: owner, after: $0))
         }
         return buckets.sorted { $0.name < $1.name }
     }
@@ -33,15 +25,7 @@ extension ClusterClient {
     /// Returns all access keys without their secrets, sorted by owner and ID.
     package func accessKeys(deadline: Instant) async throws(ClusterError) -> [AccessKey] {
         let keys = try await self.gather(deadline: deadline) {
-            (group, last: AccessKey?) async throws(ClusterError) in
-            let list = ListAccessKeys(after: last?.id)
-            let answer = try await self.query(
-                AccessKeysQuery(list), in: group, freshness: .linearizable, deadline: deadline)
-            guard let page = answer.found else {
-                throw .malformed("no access key list from group \(group)")
-            }
-            return GroupPage(
-                rows: page.keys, slots: page.slots, isLast: page.keys.count < list.limit)
+            AccessKeysQuery(ListAccessKeys(after: $0))
         }
         return keys.sorted { ($0.owner, $0.id) < ($1.owner, $1.id) }
     }
@@ -63,75 +47,50 @@ extension ClusterClient {
 
     /// Returns all users without their password hashes, sorted by name.
     package func users(deadline: Instant) async throws(ClusterError) -> [ListedUser] {
-        let users = try await self.gather(deadline: deadline) {
-            (group, last: ListedUser?) async throws(ClusterError) in
-            let query = UsersQuery(after: last?.user.name)
-            let answer = try await self.query(
-                query, in: group, freshness: .linearizable, deadline: deadline)
-            guard let page = answer.found else {
-                throw .malformed("no user list from group \(group)")
-            }
-            return GroupPage(
-                rows: page.users, slots: page.slots, isLast: page.users.count < query.limit)
-        }
+        let users = try await self.gather(deadline: deadline) { UsersQuery(after: $0) }
         return users.sorted { $0.user.name < $1.user.name }
     }
 
     /// Returns all teams, sorted by name.
     package func teams(deadline: Instant) async throws(ClusterError) -> [Team] {
-        let teams = try await self.gather(deadline: deadline) {
-            (group, last: Team?) async throws(ClusterError) in
-            let query = TeamsQuery(after: last?.name)
-            let answer = try await self.query(
-                query, in: group, freshness: .linearizable, deadline: deadline)
-            guard let page = answer.found else {
-                throw .malformed("no team list from group \(group)")
-            }
-            return GroupPage(
-                rows: page.teams, slots: page.slots, isLast: page.teams.count < query.limit)
-        }
+        let teams = try await self.gather(deadline: deadline) { TeamsQuery(after: $0) }
         return teams.sorted { $0.name < $1.name }
     }
 
-    private struct GroupPage<Row> {
-        let rows: [Row]
-        /// The slots that the group owned when it answered.
-        let slots: SlotTally
-        let isLast: Bool
-    }
-
-    /// Collects all pages from every data group. `ask` receives the group's last row so far.
+    /// Collects all pages from every data group. `query` receives the cursor of a page.
     ///
     /// A slot that moves between two answers could be listed twice or not at all. So each group
     /// reports its slots, and the listing restarts unless they cover every slot exactly once.
-    private func gather<Row>(
-        deadline: Instant,
-        _ ask: (GroupID, Row?) async throws(ClusterError) -> GroupPage<Row>
-    ) async throws(ClusterError) -> [Row] {
+    private func gather<Q: Query, Row, Cursor>(
+        deadline: Instant, _ query: (Cursor?) -> Q
+    ) async throws(ClusterError) -> [Row] where Q.Answer == GroupPage<Row, Cursor> {
         while true {
-            if let all = try await self.gatherOnce(ask) { return all }
+            if let all = try await self.gatherOnce(deadline: deadline, query) { return all }
             try await self.slotMoved(deadline: deadline)
         }
     }
 
     /// Returns `nil` if slots moved during the listing.
-    private func gatherOnce<Row>(
-        _ ask: (GroupID, Row?) async throws(ClusterError) -> GroupPage<Row>
-    ) async throws(ClusterError) -> [Row]? {
+    private func gatherOnce<Q: Query, Row, Cursor>(
+        deadline: Instant, _ query: (Cursor?) -> Q
+    ) async throws(ClusterError) -> [Row]? where Q.Answer == GroupPage<Row, Cursor> {
         let asked = self.allSlots
         var found: [Row] = []
         var answered = SlotTally()
         for group in self.dataGroups {
-            var last: Row?
+            var after: Cursor?
             var owned: SlotTally?
-            while true {
-                let page = try await ask(group, last)
+            repeat {
+                let answer = try await self.query(
+                    query(after), in: group, freshness: .linearizable, deadline: deadline)
+                guard let page = answer.found else {
+                    throw .malformed("no list from group \(group)")
+                }
                 guard page.slots == owned ?? page.slots else { return nil }
                 owned = page.slots
                 found += page.rows
-                last = page.rows.last
-                if page.isLast { break }
-            }
+                after = page.rows.next
+            } while after != nil
             answered = answered + (owned ?? SlotTally())
         }
         return answered == asked ? found : nil

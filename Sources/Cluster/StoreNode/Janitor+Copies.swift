@@ -40,12 +40,12 @@ extension Janitor {
         let list = ListPendingCopies(
             node: self.node, after: after, limit: self.settings.copiesPerPage)
         let page = try await self.query(PendingCopiesQuery(list), in: group, .leaderLocal)
-        let made = await self.make(page.copies, &pass)
+        let made = await self.make(page.copies.items, &pass)
         if !made.isEmpty {
             let confirm = ConfirmCopies(node: self.node, asOf: page.asOf, chunks: made)
             _ = try await self.propose(confirm, in: group)
         }
-        return page.next
+        return page.copies.next
     }
 
     /// The result of repairing one copy.

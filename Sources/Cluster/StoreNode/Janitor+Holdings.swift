@@ -60,7 +60,7 @@ extension Janitor {
                 let list = ListHoldings(
                     node: self.node, after: after, limit: self.settings.rowsPerHoldingsStep)
                 let page = try await self.query(HoldingsQuery(list), in: group, .leaderLocal)
-                for chunk in try await self.missing(among: page.chunks) {
+                for chunk in try await self.missing(among: page.items) {
                     try await self.reportBadCopy(chunk)
                     lost += 1
                     self.counters.lost.add()

@@ -124,14 +124,14 @@ package final class Janitor: Sendable {
         var hasPendingCopies = false
         repeat {
             let page = try await self.deletions(in: group, after: after)
-            after = page.next
+            after = page.chunks.next
             hasPendingCopies = page.hasPendingCopies
             guard !page.chunks.isEmpty else { continue }
             // Delete first: a confirmation promises that the chunks are durably gone.
-            try await self.delete(page.chunks)
+            try await self.delete(page.chunks.items)
             self.counters.deleted.add(UInt64(page.chunks.count))
             count += page.chunks.count
-            let confirm = ConfirmDeletions(node: self.node, chunks: page.chunks)
+            let confirm = ConfirmDeletions(node: self.node, chunks: page.chunks.items)
             _ = try await self.propose(confirm, in: group)
         } while after != nil
         return (count, hasPendingCopies)

@@ -85,7 +85,7 @@ extension DriveAccess {
     ) async throws(DriveError) {
         let path = ItemPath(from: source.number)
         var subject = try await mover.current(deadline: loop.now + stepTimeout)
-        let versions = try await self.query(
+        let versions = try await self.all(
             FileVersionsQuery(of: path, in: source.drive, for: subject, includesReaders: true),
             deadline: loop.now + stepTimeout)
         for (rank, version) in versions.enumerated() {

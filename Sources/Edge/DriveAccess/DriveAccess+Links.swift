@@ -221,7 +221,7 @@ extension DriveAccess {
                 NestedLinksQuery(below: item, for: subject, start: start), deadline: deadline)
             count += Int(page.count)
             links += page.links.prefix(limit - links.count)
-            start = page.next
+            start = page.links.next?.bytes ?? []
         } while !start.isEmpty
         return (count, links)
     }

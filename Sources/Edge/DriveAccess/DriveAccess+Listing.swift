@@ -14,17 +14,10 @@ extension DriveAccess {
     ) async throws(DriveError) -> [Share] {
         var shares: [Share] = []
         for recipient in [subject.user] + subject.teams.map(\.team) {
-            var last: DriveItem?
-            while true {
-                let page = try await self.query(
-                    SharesQuery(with: recipient, for: subject.user, after: last), deadline: deadline
-                )
-                // Skip what the user has shared with their own teams.
-                shares += page.filter {
-                    ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != subject.user
-                }
-                last = page.last?.notice.item
-                if page.count < CatalogLimits.listPage { break }
+            let query = SharesQuery(with: recipient, for: subject.user)
+            // Skip what the user has shared with their own teams.
+            shares += try await self.all(query, limit: .max, deadline: deadline).filter {
+                ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != subject.user
             }
         }
         var answers: [DriveItem: ShareState] = [:]

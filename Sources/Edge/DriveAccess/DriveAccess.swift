@@ -74,6 +74,21 @@ package final class DriveAccess: Sendable {
         }
     }
 
+    /// Returns the elements of a listing, following its pages until it has `limit` of them.
+    ///
+    /// - Throws: As `query` does.
+    package func all<Q: PagedQuery, Element>(
+        _ query: Q, limit: Int = CatalogLimits.listPage, deadline: Instant
+    ) async throws(DriveError) -> [Element] where Q.Answer == Page<Element, KeySuffix> {
+        var (query, elements) = (query, [Element]())
+        repeat {
+            let page = try await self.query(query, deadline: deadline)
+            elements += page.prefix(limit - elements.count)
+            query.after = page.next
+        } while query.after != nil && elements.count < limit
+        return elements
+    }
+
     /// Submits a command and returns its outcome.
     package func submit<C: Command>(
         _ command: C, deadline: Instant
@@ -167,6 +182,7 @@ package final class DriveAccess: Sendable {
     package func store(
         _ source: any BodySource, _ upload: Upload, on loop: any EventLoop, deadline: Instant
     ) async throws(DriveError) -> LocatedItem {
+        guard upload.attributes.fitsDrive else { throw .refused(.mediaTypeTooLong) }
         let outcome: DriveOutcome
         do throws(AccessError) { try self.objects.bodies.checkSize(upload.stated) } catch {
             throw .access(error)
@@ -280,7 +296,7 @@ package final class DriveAccess: Sendable {
                 referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
             ) { put(.object($0)) }
         case .upload(let long):
-            invariant(upload.conditions == nil, "only inline files have conditions")
+            guard upload.conditions == nil else { throw .broken("a large file has conditions") }
             return try await bodies.submit(
                 put(.upload(long.name.id, revision: long.revision, long.parts)), referencing: long,
                 on: loop, deadline: body.commitDeadline

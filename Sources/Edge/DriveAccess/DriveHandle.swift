@@ -70,7 +70,7 @@ package struct DriveHandle<Failure: Error> {
             if self.buffered.isEmpty, self.hasMore {
                 let page = try await self.drive.page(
                     of: self.folder, after: self.after, limit: self.pageSize)
-                (self.buffered, self.after) = (page.children[...], page.nextKey)
+                (self.buffered, self.after) = (page.children.items[...], page.nextKey)
                 self.hasMore = self.after != nil
             }
             return self.buffered.popFirst()
@@ -260,5 +260,5 @@ extension DriveAccess {
 
 extension FolderPage {
     /// The key after which the next page begins, or `nil` if this is the last page.
-    package var nextKey: [UInt8]? { self.hasMore ? self.children.last?.name.key : nil }
+    package var nextKey: [UInt8]? { self.children.next?.bytes }
 }

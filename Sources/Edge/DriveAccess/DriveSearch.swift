@@ -10,7 +10,8 @@ package struct DriveSearch: Sendable {
         package fileprivate(set) var results: [SearchResult] = []
         /// The number of results on all pages.
         package fileprivate(set) var total = 0
-        package fileprivate(set) var hasMore = false
+        /// Where the next page begins, or `nil` if this is the last one.
+        package fileprivate(set) var next: SearchPosition?
         /// The drives that are missing from the results. A team's name stands for its drives and
         /// shares if those couldn't be listed.
         package fileprivate(set) var unavailable: Set<BucketName> = []
@@ -137,9 +138,12 @@ extension DriveSearch.Page {
     fileprivate mutating func add(_ page: SearchPage, of drive: BucketName, limit: Int) {
         if page.status != .ready { self.unavailable.insert(drive) }
         if page.status == .indexing { self.indexing.insert(drive) }
-        let merged = (self.results + page.results).sorted { $0.position < $1.position }
-        self.results = Array(merged.prefix(limit))
+        let merged = (self.results + page.results.items).sorted { $0.position < $1.position }
+        // Results beyond the end of one drive's short page would make the next page skip its rest.
+        let last = merged.count > limit ? merged.prefix(limit).last?.position : nil
+        let end = [self.next, page.results.next, last].compactMap(\.self).min()
+        self.results = merged.filter { $0.position <= end ?? $0.position }
+        self.next = end
         self.total += page.total
-        self.hasMore = self.hasMore || page.hasMore || merged.count > limit
     }
 }

@@ -29,7 +29,7 @@ struct JSONBody {
 
     /// Returns a media type. An empty string counts as missing.
     func mediaType(_ name: String) throws(Refusal) -> String? {
-        guard let text = try self.text(name, limitBytes: CatalogLimits.userLabelBytes),
+        guard let text = try self.text(name, limitBytes: CatalogLimits.mediaTypeBytes),
             !text.isEmpty
         else { return nil }
         // The value becomes a header whenever the file is served.

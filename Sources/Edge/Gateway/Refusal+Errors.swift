@@ -31,6 +31,7 @@ extension Refusal {
             case .changed: (.preconditionFailed, "changed")
             case .wrongKind: (.conflict, "wrong-kind")
             case .nameTaken: (.conflict, "name-taken")
+            case .mediaTypeTooLong: (.badRequest, "media-type-too-long")
             case .tooDeep: (.conflict, "too-deep")
             case .insideItself: (.conflict, "inside-itself")
             case .isRoot: (.conflict, "is-drive")

@@ -66,7 +66,7 @@ extension ClusterOperator {
                     node: node, after: after, limit: CatalogLimits.chunksPerSweep)
                 let page = try await self.read(HoldingsQuery(list), in: group)
                 for case .present(let row) in try await self.read(
-                    ChunkStatesQuery(page.chunks), in: group)
+                    ChunkStatesQuery(page.items), in: group)
                 where row.references > 0 && gone.isSuperset(of: row.holders) {
                     count += 1
                 }

@@ -124,7 +124,7 @@ struct PlacementPlanTests {
         let list = ListDeletions(node: NodeID(5), after: nil, limit: 100, isDiskFull: false)
         #expect(
             try CatalogView(group.store).answer(.deletions(list))
-                == .deletions(DeletionPage(chunks: [], next: nil)))
+                == .deletions(DeletionPage(chunks: Page())))
         // A process with the older layout changes nothing.
         #expect(try self.follow(before, in: group) == 0)
         #expect(try group.ledger.count == count)

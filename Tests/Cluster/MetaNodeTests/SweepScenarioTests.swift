@@ -171,7 +171,7 @@ struct SweepScenarioTests {
                 let node = world.nodes[machine.index]
                 let list = ListDeletions(node: node, after: nil, limit: 10, isDiskFull: false)
                 let told = try await Self.query(.deletions(list), in: world, through: machine)
-                #expect(told == .deletions(DeletionPage(chunks: [key], next: nil)))
+                #expect(told == .deletions(DeletionPage(chunks: Page([key]))))
                 let confirm = ConfirmDeletions(node: node, chunks: [key])
                 #expect(
                     try await Self.propose(.confirmDeletions(confirm), in: world, through: machine)

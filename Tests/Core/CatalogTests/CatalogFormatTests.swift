@@ -171,23 +171,23 @@ import Wire
             .completedUpload(UploadTests.completed),
             .uploads(
                 UploadPage(
-                    entries: [
-                        ListedUpload(
-                            key: key("a"), id: UploadID(rawValue: 5),
-                            opened: Timestamp(milliseconds: 6), checksum: nil)
-                    ],
-                    commonPrefixes: [[1]], next: .after([2], UploadID(rawValue: 5)))),
+                    [
+                        .entry(
+                            ListedUpload(
+                                key: key("a"), id: UploadID(rawValue: 5),
+                                opened: Timestamp(milliseconds: 6), checksum: nil)),
+                        .commonPrefix([1]),
+                    ], next: .after([2], UploadID(rawValue: 5)))),
             .uploadParts(
                 UploadPartPage(
-                    revision: 4, parts: UploadTests.parts.map { ListedPart($0) },
-                    isTruncated: true)),
+                    revision: 4, parts: Page(UploadTests.parts.map { ListedPart($0) }, next: .max))),
             .deduplicated([nil, chunk(1)]), .abandonedUploads([UploadTests.upload]),
             .unreferencedManifests([UploadTests.unreferenced]),
             .buckets([bucket], of: SlotTally(photosSlots)),
             .bucket(bucket.with(crossOrigin: [CrossOriginTests.rule])),
             .bucket(bucket.with(.enabled).with(versionLifetime: .seconds(86_400))),
             .objects(
-                ObjectPage(entries: [listed], commonPrefixes: [[1]], next: .after([2]))),
+                ObjectPage([.entry(listed), .commonPrefix([1])], next: .after([2]))),
             .revokedLinks(
                 RevokedLinks(
                     links: bucket.links, revoked: [RevokedLink(expirySeconds: 5, number: 4)])),
@@ -215,14 +215,15 @@ import Wire
             .found(AnyAnswer([1, 2], to: BucketSettingQuery.self)),
             .masterKeys(MasterKeys(generation: 2, wrapping: MasterKeyTests.masterKey(1))),
             .deletions(
-                DeletionPage(chunks: [chunkKey(1)], next: chunkKey(1), hasPendingCopies: true)),
+                DeletionPage(chunks: Page([chunkKey(1)], next: chunkKey(1)), hasPendingCopies: true)
+            ),
             .pendingCopies(
                 PendingCopyPage(
                     asOf: LogIndex(4),
-                    copies: [
+                    copies: Page([
                         PendingCopy(key: chunkKey(1), sealedLength: 5, sources: [NodeID(1)])
-                    ], next: nil)),
-            .holdings(HoldingsPage(chunks: [chunkKey(1)], next: chunkKey(2))),
+                    ]))),
+            .holdings(Page([chunkKey(1)], next: chunkKey(2))),
             .repairLedger(RepairLedger(), underReplicatedSince: Timestamp(milliseconds: 3)),
             .chunkStates(
                 [.slotNotOwned, .absent] + DeletionFormatTests.rows.map { .present($0) }),

@@ -83,7 +83,8 @@ import Testing
             // A store sometimes crashes before it confirms.
             guard !page.chunks.isEmpty, !source.once(in: 4) else { continue }
             try group.apply(
-                operation: .confirmDeletions(ConfirmDeletions(node: node, chunks: page.chunks)))
+                operation: .confirmDeletions(
+                    ConfirmDeletions(node: node, chunks: page.chunks.items)))
         }
     }
 

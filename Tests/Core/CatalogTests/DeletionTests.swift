@@ -78,7 +78,7 @@ import Testing
             Issue.record("no page")
             return []
         }
-        return page.chunks
+        return page.chunks.items
     }
 
     /// The verdict of each command at each stage. "orphan" is a store's report of a stray copy.
@@ -349,8 +349,8 @@ import Testing
             let list = ListDeletions(node: NodeID(1), after: after, limit: 2, isDiskFull: false)
             guard let page = try group.view.answer(.deletions(list)).found(by: DeletionsQuery.self)
             else { break }
-            pages.append(page.chunks)
-            after = page.next
+            pages.append(page.chunks.items)
+            after = page.chunks.next
         } while after != nil
         #expect(pages == [Array(keys[..<2]), Array(keys[2..<4]), Array(keys[4...])])
     }

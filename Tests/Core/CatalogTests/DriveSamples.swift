@@ -345,7 +345,7 @@ enum DriveSamples {
         AnyQuery(FavoritesQuery(of: ada)), AnyQuery(ActivityQuery(of: mount.item, for: ada)),
         AnyQuery(GrantsQuery(on: deep, in: drive, for: ada)),
         AnyQuery(GrantsQuery(on: nil, in: drive, for: ada)),
-        AnyQuery(SharesQuery(with: ada, after: DriveItem(.root, in: drive))),
+        AnyQuery(SharesQuery(with: ada, after: KeySuffix([1]))),
         AnyQuery(DriveLinkQuery(UsersTests.token(3), in: ada.slot)),
         AnyQuery(DriveLinksQuery(to: deep, in: drive, for: ada)),
         AnyQuery(AllDriveLinksQuery(in: drive, for: ada)),
@@ -361,7 +361,7 @@ enum DriveSamples {
         AnyQuery(FileUploadsQuery(of: ada, in: drive)),
         AnyQuery(
             AuditQuery(
-                of: drive, for: subject, after: AuditPosition(bytes: Array(repeating: 1, count: 18))
+                of: drive, for: subject, after: KeySuffix(Array(repeating: 1, count: 18))
             )),
         AnyQuery(
             ThumbnailQuery(of: deep, size: .large, version: revision, in: drive, for: subject)),

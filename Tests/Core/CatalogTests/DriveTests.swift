@@ -216,7 +216,7 @@ import Wire
         #expect(changes.count == 4 && changes == changes.sorted() && Set(changes).count == 4)
         #expect(try world.item(path("a/x"))?.bytes == 3)
         #expect(try world.item(path("a"))?.sums?.files == 2)
-        let log = unwrap(try world.ask(AuditQuery(of: world.drive, for: ada)).found).entries
+        let log = unwrap(try world.ask(AuditQuery(of: world.drive, for: ada)).found).items
         #expect(
             log.map { "\($0.action) \($0.name) \($0.count)" } == ["created a 3", "created ada 1"])
     }

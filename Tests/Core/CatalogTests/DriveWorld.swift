@@ -125,7 +125,7 @@ final class DriveWorld {
                         after: children.last?.name.key, limit: limit)
                 ).found)
             children += page.children
-            if !page.hasMore { return children }
+            if !page.children.hasMore { return children }
         }
     }
 

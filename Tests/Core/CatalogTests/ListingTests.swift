@@ -41,7 +41,7 @@ import Testing
             ListObjects(
                 bucket: photos, delimiter: slash, start: unwrap(first.next), limit: 1))
         #expect(second.entries.map(\.key) == [key("b")])
-        #expect(!second.isTruncated)
+        #expect(!second.hasMore)
     }
 
     @Test func `a page with a limit of zero is empty and not truncated`() throws {
@@ -52,7 +52,7 @@ import Testing
     @Test func `a full page that ends with the last key is the last page`() throws {
         let page = try self.group(["a", "b"]).view.objects(ListObjects(bucket: photos, limit: 2))
         #expect(page.entries.count == 2)
-        #expect(!page.isTruncated)
+        #expect(!page.hasMore)
     }
 
     /// Counts the steps that a listing takes.

@@ -204,7 +204,7 @@ import Wire
         var looks = 0
         repeat {
             let page = try group.view.secrets(notUnder: Self.new, from: start, rows: rows)
-            found += page.secrets
+            found += page.items
             start = page.next
             looks += 1
         } while start != nil
@@ -248,7 +248,7 @@ import Wire
                 let page = try group.view.secrets(notUnder: wrapping, from: nil, rows: 3)
                 try group.apply(
                     operation: .rewrapSecrets(
-                        page.secrets.map {
+                        page.items.map {
                             RewrappedSecret(
                                 place: $0.place, old: $0.envelope,
                                 new: Self.envelope(wrapping, secret))
@@ -256,7 +256,7 @@ import Wire
             }
             var counted: [MasterKeyID: UInt64] = [:]
             let all = try group.view.secrets(notUnder: Self.masterKey(99), from: nil, rows: 100)
-            for secret in all.secrets {
+            for secret in all {
                 counted[unwrap(WrappedSecret.masterKey(of: secret.envelope)), default: 0] += 1
             }
             let keys = try group.view.masterKeys()

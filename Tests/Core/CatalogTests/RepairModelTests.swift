@@ -89,7 +89,7 @@ import Testing
         var uncounted: Set<NodeID> = []
         let page = try world.group.view.chunkRows(after: nil, limit: 1_000)
         #expect(page.next == nil)
-        for (key, row) in page.rows where isThorough || world.number(0...1) == 0 {
+        for (key, row) in page.items where isThorough || world.number(0...1) == 0 {
             chunks.append(PlacedChunk(key: key, homes: world.homes(of: key, by: known)))
             uncounted.formUnion(row.nodes.filter { world.disks[$0] == nil })
         }
@@ -111,7 +111,7 @@ import Testing
             else {
                 continue
             }
-            let confirm = ConfirmDeletions(node: node, chunks: page.chunks)
+            let confirm = ConfirmDeletions(node: node, chunks: page.chunks.items)
             try world.group.apply(operation: .confirmDeletions(confirm))
         }
     }
@@ -128,7 +128,7 @@ import Testing
         }
         world.disks[node]?.subtract(page.chunks)
         try Self.deliver(
-            .confirmDeletions(ConfirmDeletions(node: node, chunks: page.chunks)), in: &world)
+            .confirmDeletions(ConfirmDeletions(node: node, chunks: page.chunks.items)), in: &world)
         let list = ListPendingCopies(node: node, after: nil, limit: world.number(1...20))
         guard
             let copies = try world.group.view.answer(.pendingCopies(list)).found(

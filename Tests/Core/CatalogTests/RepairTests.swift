@@ -59,7 +59,7 @@ import Testing
             brokenInvariant("the query returned no page of deletions")
         }
         #expect(try page.hasPendingCopies == !self.pending(node, group).copies.isEmpty)
-        return page.chunks == [chunkKey(1)]
+        return page.chunks.items == [chunkKey(1)]
     }
 
     @discardableResult
@@ -148,7 +148,7 @@ import Testing
         #expect(try self.isToDelete(4, group))
         try self.place([1, 2, 4], in: group)
         #expect(try self.isToDelete(4, group))
-        #expect(try self.pending(4, group).copies == [])
+        #expect(try self.pending(4, group).copies.isEmpty)
         // Confirming its old copy has no effect.
         try self.confirm(4, in: group)
         #expect(try !self.row(group).holders.contains(NodeID(4)))
@@ -201,7 +201,7 @@ import Testing
         for node in [7, 3, 3, 2] as [UInt32] { try self.report(node, in: group) }
         #expect(try self.row(group).holders == [NodeID(1)])
         #expect(try self.pending(3, group).copies.map(\.key) == [chunkKey(1), chunkKey(2)])
-        #expect(try self.pending(7, group).copies == [])
+        #expect(try self.pending(7, group).copies.isEmpty)
         let count = try group.view.repairLedger().count
         #expect(count.copiesPending == 3 && count.chunksWithOneCopy == 1)
         #expect(count.chunksWithoutCopy == 0)
@@ -249,12 +249,12 @@ import Testing
         }
         let first = try holdings(of: 2)
         let second = try holdings(of: 2, after: first.next)
-        #expect(first.chunks + second.chunks == [chunkKey(1), chunkKey(2)])
-        #expect(try holdings(of: 2, after: second.next) == HoldingsPage(chunks: [], next: nil))
+        #expect(first.items + second.items == [chunkKey(1), chunkKey(2)])
+        #expect(try holdings(of: 2, after: second.next) == Page())
         // An empty page isn't necessarily the last.
-        #expect(try holdings(of: 1, after: first.next).chunks == [])
+        #expect(try holdings(of: 1, after: first.next).isEmpty)
         try self.report(2, in: group)
-        #expect(try holdings(of: 2).chunks == [])
+        #expect(try holdings(of: 2).isEmpty)
         #expect(try holdings(of: 2).next == first.next)
     }
 
@@ -265,7 +265,7 @@ import Testing
         #expect(try self.pending(3, group).copies.count == 1)
         try group.apply(
             operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1)])))
-        #expect(try self.pending(3, group).copies == [])
+        #expect(try self.pending(3, group).copies.isEmpty)
         #expect(try group.view.repairLedger().count == RepairCount())
         try self.confirm(3, in: group)
         #expect(try !self.row(group).holders.contains(NodeID(3)))

@@ -105,7 +105,7 @@ private final class Searcher {
         var found: [String] = []
         for hasMore in [true, true, false] {
             let page = try searcher.page(query)
-            #expect(page.total == 5 && page.hasMore == hasMore)
+            #expect(page.total == 5 && page.results.hasMore == hasMore)
             #expect(page.results.allSatisfy { $0.place.folders.isEmpty })
             found += page.results.map { "\($0.place.item.name) \($0.place.role)" }
             query.after = page.results.last?.position

@@ -116,7 +116,7 @@ import Testing
         let last = unwrap(try world.group.view.shareNotices(limit: 9).first)
         #expect(first.role == .viewer && last.role == nil)
         func shares() throws -> [Share] {
-            unwrap(try other.ask(SharesQuery(with: self.bob)).found)
+            unwrap(try other.ask(SharesQuery(with: self.bob)).found?.items)
         }
         #expect(try other.send(RecordShare(first)) == .shareRecorded)
         #expect(try shares().map(\.revoked) == [nil])
@@ -154,7 +154,7 @@ import Testing
 
         try world.expireRows()
         try world.change(world.put(path("a")))
-        #expect(try world.ask(GrantsQuery(on: nil, in: world.drive, for: ada)).found == [])
+        #expect(try world.ask(GrantsQuery(on: nil, in: world.drive, for: ada)).found?.items == [])
         #expect(try world.group.view.shareNotices(limit: 9).map(\.role) == [nil])
     }
 

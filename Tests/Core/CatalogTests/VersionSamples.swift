@@ -42,7 +42,7 @@ enum VersionSamples {
             .deleteMarker(id, at: time),
             .versions(
                 VersionPage(
-                    entries: versions, commonPrefixes: [[1]], next: .after([2], .null))),
+                    versions.map { .entry($0) } + [.commonPrefix([1])], next: .after([2], .null))),
         ]
     }
 }

@@ -149,13 +149,13 @@ import Testing
             #expect(uploads.entries.map(\.id) == [upload.id])
             let first = try await world.access.listParts(
                 of: upload.id, in: bucket, limit: 2, deadline: upload.deadline)
-            #expect(first.isTruncated)
+            #expect(first.parts.hasMore)
             #expect(first.parts.map(\.size) == [200, 700])
             let rest = try await world.access.listParts(
                 of: upload.id, in: bucket, after: first.parts.last?.number,
                 deadline: upload.deadline)
             #expect(rest.parts.map(\.number) == [PartNumber(9)])
-            #expect(!rest.isTruncated)
+            #expect(!rest.parts.hasMore)
             await #expect(throws: AccessError.noSuchUpload) {
                 try await world.access.abortUpload(
                     upload.id, of: try AccessWorld.key("other"), in: bucket,

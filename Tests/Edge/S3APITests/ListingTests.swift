@@ -14,12 +14,13 @@ import Testing
         let key = try #require(ObjectKey("a b+é&.txt"))
         let tag = try #require(ObjectETag("9e107d9d372bb6826bd81d3542a419d6"))
         return ObjectPage(
-            entries: [
+            [
                 ListedObject(
                     key: key, version: VersionID(rawValue: 1), size: 43,
                     modified: Timestamp(milliseconds: 1_369_353_600_000), etag: tag,
                     checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4])])
-            ], commonPrefixes: [Array("p q/".utf8)], next: .afterPrefix(Array("p q/".utf8)))
+            ].map { .entry($0) } + [.commonPrefix(Array("p q/".utf8))],
+            next: .afterPrefix(Array("p q/".utf8)))
     }
 
     private static func text(_ page: ObjectPage, _ query: String) throws -> String {

@@ -33,10 +33,11 @@ import Testing
         let marker = ListedVersion.Content.deleteMarker(
             key, VersionID(position: 0x18000), at: Timestamp(milliseconds: 1_369_353_601_000))
         let page = VersionPage(
-            entries: [
+            [
                 ListedVersion(isLatest: true, content: marker),
                 ListedVersion(isLatest: false, content: .object(object)),
-            ], commonPrefixes: [Array("p q/".utf8)], next: .after(key.utf8, .null))
+            ].map { .entry($0) } + [.commonPrefix(Array("p q/".utf8))],
+            next: .after(key.utf8, .null))
         let request = try Self.request(
             "versions&encoding-type=url&max-keys=3&delimiter=/&key-marker=a")
         let xml = request.document(

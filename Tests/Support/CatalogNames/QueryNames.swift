@@ -76,7 +76,7 @@ extension CatalogAnswer {
         .found(AnyAnswer(answer, to: UploadPartsQuery.self))
     }
     package static func manifestParts(_ answer: [ManifestPart]) -> Self {
-        .found(AnyAnswer(answer, to: ManifestPartsQuery.self))
+        .found(AnyAnswer(Page(answer), to: ManifestPartsQuery.self))
     }
     package static func deduplicated(_ answer: [ChunkReference?]) -> Self {
         .found(AnyAnswer(answer, to: DeduplicatedChunksQuery.self))
@@ -151,10 +151,10 @@ extension CatalogAnswer {
         .found(AnyAnswer(.deleteMarker(version, at: time), to: VersionQuery.self))
     }
     package static func buckets(_ buckets: [Bucket], of slots: SlotTally) -> Self {
-        .found(AnyAnswer(BucketPage(buckets, of: slots), to: BucketsQuery.self))
+        .found(AnyAnswer(BucketPage(Page(buckets), of: slots), to: BucketsQuery.self))
     }
     package static func accessKeys(_ keys: [AccessKey], of slots: SlotTally) -> Self {
-        .found(AnyAnswer(AccessKeyPage(keys, of: slots), to: AccessKeysQuery.self))
+        .found(AnyAnswer(AccessKeyPage(Page(keys), of: slots), to: AccessKeysQuery.self))
     }
     package static func repairLedger(_ ledger: RepairLedger, underReplicatedSince time: Timestamp?)
         -> Self

@@ -76,7 +76,7 @@ struct BucketAccounting: LeaderDuty {
                 for bucket in buckets where !bucket.isDrive {
                     usages.append(try view.usage(of: bucket.name, ownedBy: bucket.owner))
                 }
-                return (usages, buckets.last?.name)
+                return (usages, buckets.next)
             }
             guard let (usages, next) = page else { return false }
             for usage in usages where !usage.isCounted {

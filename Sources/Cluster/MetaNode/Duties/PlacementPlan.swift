@@ -83,7 +83,7 @@ package struct PlacementPlan: Sendable {
         var scan = Scan(begun: self.applied.index)
         if let before, before.begun >= wanted { scan = before }
         let page = try view.chunkRows(after: scan.after, limit: rows)
-        for (key, row) in page.rows {
+        for (key, row) in page {
             // The command is full. The next plan starts with this chunk.
             guard self.chunks.count < self.limit else {
                 self.scan = scan

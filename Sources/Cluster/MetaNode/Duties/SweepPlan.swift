@@ -128,7 +128,7 @@ extension SweepPage {
                 node: node, after: nil, limit: criteria.limit, isDiskFull: false)
             let found = try view.deletions(list)
             guard !found.chunks.isEmpty else { continue }
-            self.stranded.append(ConfirmDeletions(node: node, chunks: found.chunks))
+            self.stranded.append(ConfirmDeletions(node: node, chunks: found.chunks.items))
         }
     }
 }

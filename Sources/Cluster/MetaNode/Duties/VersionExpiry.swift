@@ -63,7 +63,7 @@ struct VersionExpiry: LeaderDuty {
                 for bucket in buckets where bucket.versionLifetime != nil {
                     if try !view.isQueuedForExpiry(bucket.name) { former.append(bucket.name) }
                 }
-                return (former, buckets.last?.name)
+                return (former, buckets.next)
             }
             guard let (former, next) = found, await self.queue(former, after: .zero),
                 await self.lead.isLeading(after: Self.stepPause)

@@ -129,7 +129,7 @@ struct MasterKeyRotation: Sendable {
                 return self.logger.error(
                     "cannot read secrets", ["group": "\(group)", "reason": "\(error)"])
             }
-            let rewrapped = page.secrets.compactMap { self.rewrapped($0, under: wrapping) }
+            let rewrapped = page.compactMap { self.rewrapped($0, under: wrapping) }
             for first in stride(from: 0, to: rewrapped.count, by: CatalogLimits.secretsPerCommand) {
                 let part = rewrapped[first...].prefix(CatalogLimits.secretsPerCommand)
                 guard

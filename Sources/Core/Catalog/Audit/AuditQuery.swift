@@ -9,12 +9,15 @@ package struct AuditQuery: Query {
     package let drive: BucketName
     package let subject: Subject
     /// The previous page's `next`, or `nil` for the first page.
-    package let after: AuditPosition?
+    package let after: KeySuffix?
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
 
+    /// The size of every cursor.
+    package static let cursorBytes = 18
+
     package init(
-        of drive: BucketName, for subject: some SubjectConvertible, after: AuditPosition? = nil,
+        of drive: BucketName, for subject: some SubjectConvertible, after: KeySuffix? = nil,
         limit: Int = CatalogLimits.listPage
     ) {
         self.drive = drive
@@ -33,39 +36,14 @@ package struct AuditQuery: Query {
         let access = try drive.access(of: self.subject, to: [root], ownedBy: owner)
         guard let access, access.role >= .manager else { return .absent }
         let prefix = CatalogKeys.audit(of: self.drive)
-        let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        if let after { cursor.seek(prefix + after.bytes + [0]) }
-        var page = AuditPage()
-        while let row = try cursor.next() {
-            page.entries.append(
-                try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key))
-            guard page.entries.count < self.limit else {
-                page.next = AuditPosition(bytes: Array(row.key.dropFirst(prefix.count)))
-                break
-            }
-        }
-        return .found(page)
+        return .found(
+            try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
+                (row) throws(StoreError) in try row.decoded(as: AuditEntry.self)
+            })
     }
 }
 
-/// One page of an audit log.
-package struct AuditPage: Equatable, Sendable {
-    package fileprivate(set) var entries: [AuditEntry] = []
-    /// The start of the next page, or `nil` if this is the last one.
-    package fileprivate(set) var next: AuditPosition?
-}
-
-/// The position of an entry in its audit log.
-package struct AuditPosition: Equatable, Sendable {
-    package static let sizeBytes = 18
-    package let bytes: [UInt8]
-
-    /// Returns `nil` unless there are exactly `sizeBytes` bytes.
-    package init?(bytes: [UInt8]) {
-        guard bytes.count == Self.sizeBytes else { return nil }
-        self.bytes = bytes
-    }
-}
+package typealias AuditPage = Page<AuditEntry, KeySuffix>
 
 extension AuditQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
@@ -81,29 +59,5 @@ extension AuditQuery: WireMessage {
         self.init(
             of: drive, for: subject, after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.listPage))
-    }
-}
-
-extension AuditPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.entries)
-        writer.writeOptionalMessage(self.next)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.entries = try reader.readMessages(field: "entries", limit: CatalogLimits.listPage)
-        self.next = try reader.readOptionalMessage()
-    }
-}
-
-extension AuditPosition: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let position = Self(bytes: Array(try reader.readRaw(Self.sizeBytes))) else {
-            throw .invalid(field: "position", offset: at)
-        }
-        self = position
     }
 }

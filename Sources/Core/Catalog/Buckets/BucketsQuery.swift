@@ -20,9 +20,8 @@ package struct BucketsQuery: Query {
     }
 
     package static func withoutSecrets(_ answer: BucketPage) -> BucketPage {
-        // Listings don't show CORS rules, and those of a thousand buckets wouldn't fit in a page.
-        BucketPage(
-            answer.buckets.map { $0.withoutKey.with(crossOrigin: []) }, of: answer.slots)
+        // Listings don't show CORS rules.
+        answer.map { $0.withoutKey.with(crossOrigin: []) }
     }
 }
 
@@ -36,27 +35,4 @@ extension BucketsQuery: WireMessage {
     }
 }
 
-/// One page of a group's buckets.
-package struct BucketPage: Equatable, Sendable {
-    package let buckets: [Bucket]
-    /// The slots that the group owned when it answered. The listing is complete for them.
-    package let slots: SlotTally
-
-    package init(_ buckets: [Bucket], of slots: SlotTally) {
-        self.buckets = buckets
-        self.slots = slots
-    }
-}
-
-extension BucketPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.buckets)
-        writer.write(self.slots)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            try reader.readMessages(field: "buckets", limit: CatalogLimits.bucketPage),
-            of: try SlotTally(from: &reader))
-    }
-}
+package typealias BucketPage = GroupPage<Bucket, BucketName>

@@ -9,19 +9,13 @@ extension CatalogView {
     package func deletions(_ list: ListDeletions) throws(StoreError) -> DeletionPage {
         let cursor = self.scan(
             CatalogFamilies.rows, CatalogKeys.deletions(of: list.node, after: list.after))
-        var chunks: [ChunkKey] = []
-        var last: ChunkKey?
-        let hasPendingCopies = try self.hasPendingCopies(list.node)
-        for _ in 0..<min(max(1, list.limit), CatalogLimits.chunksPerSweep) {
-            guard let pair = try cursor.next() else {
-                return DeletionPage(chunks: chunks, next: nil, hasPendingCopies: hasPendingCopies)
-            }
-            let key = try Self.parse(pair.key, with: CatalogKeys.chunk(ofDeletion:))
-            last = key
+        let chunks = try PageBudget(max(1, list.limit), in: self).page(of: cursor) {
+            (row) throws(StoreError) -> (ChunkKey?, ChunkKey) in
+            let key = try Self.parse(row.key, with: CatalogKeys.chunk(ofDeletion:))
             // If the slot has moved, its new owner instructs the node.
-            if case .owned = try self.ownership(of: key.slot) { chunks.append(key) }
+            return (try self.owns(key.slot) ? key : nil, key)
         }
-        return DeletionPage(chunks: chunks, next: last, hasPendingCopies: hasPendingCopies)
+        return DeletionPage(chunks: chunks, hasPendingCopies: try self.hasPendingCopies(list.node))
     }
 
     func state(of key: ChunkKey) throws(StoreError) -> ChunkState {
@@ -68,27 +62,22 @@ extension CatalogView {
         let asOf = try self.applied()?.index ?? .zero
         let cursor = self.scan(
             CatalogFamilies.rows, CatalogKeys.pendingCopies(of: list.node, after: list.after))
-        var copies: [PendingCopy] = []
-        var last: PendingCopyCursor?
-        for _ in 0..<min(max(1, list.limit), CatalogLimits.chunksPerSweep) {
-            guard let pair = try cursor.next() else {
-                return PendingCopyPage(asOf: asOf, copies: copies, next: nil)
-            }
+        let copies = try PageBudget(max(1, list.limit), in: self).page(of: cursor) {
+            (pair) throws(StoreError) -> (PendingCopy?, PendingCopyCursor) in
             let place = try Self.parse(pair.key, with: CatalogKeys.pendingCopyCursor(ofKey:))
-            last = place
             // If the slot has moved, its new owner instructs the node.
             guard case .owned = try self.ownership(of: place.key.slot),
                 let row = try self.chunk(place.key.name, in: place.key.slot)
-            else { continue }
+            else { return (nil, place) }
             // Rotate the sources by chunk, to spread the load over all holders.
             let turn = Int(place.key.name.counter % UInt64(max(1, row.holders.count)))
             let others = (row.repair?.pendingCopies ?? []).filter { $0 != list.node }
-            copies.append(
-                PendingCopy(
-                    key: place.key, sealedLength: row.sealedLength,
-                    sources: row.holders[turn...] + row.holders[..<turn] + others))
+            let copy = PendingCopy(
+                key: place.key, sealedLength: row.sealedLength,
+                sources: row.holders[turn...] + row.holders[..<turn] + others)
+            return (copy, place)
         }
-        return PendingCopyPage(asOf: asOf, copies: copies, next: last)
+        return PendingCopyPage(asOf: asOf, copies: copies)
     }
 
     /// Returns the chunks that follow `last`, ordered by slot and name hash. Reads at most `limit`
@@ -106,7 +95,7 @@ extension CatalogView {
             let key = try Self.parse(pair.key, with: CatalogKeys.chunk(ofKey:))
             page.next = key
             guard case .owned = try self.ownership(of: key.slot) else { continue }
-            page.rows.append(
+            page.items.append(
                 (key, try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)))
         }
         return page
@@ -115,8 +104,8 @@ extension CatalogView {
     func holdings(_ list: ListHoldings) throws(StoreError) -> HoldingsPage {
         let page = try self.chunkRows(
             after: list.after, limit: min(max(1, list.limit), CatalogLimits.chunksPerSweep))
-        let held = page.rows.filter { $0.row.isLive && $0.row.holders.contains(list.node) }
-        return HoldingsPage(chunks: held.map(\.key), next: page.next)
+        let held = page.filter { $0.row.isLive && $0.row.holders.contains(list.node) }
+        return Page(held.map(\.key), next: page.next)
     }
 
     /// Returns the last lease, which may have expired.

@@ -18,18 +18,7 @@ package struct ListHoldings: Equatable, Sendable {
     }
 }
 
-/// One page of the chunks that a node is recorded as holding.
-package struct HoldingsPage: Equatable, Sendable {
-    /// The matching chunks. The list may be empty even though more pages follow.
-    package let chunks: [ChunkKey]
-    /// The cursor for the next page, or `nil` if this is the last.
-    package let next: ChunkKey?
-
-    package init(chunks: [ChunkKey], next: ChunkKey?) {
-        self.chunks = chunks
-        self.next = next
-    }
-}
+package typealias HoldingsPage = Page<ChunkKey, ChunkKey>
 
 extension ListHoldings: WireMessage {
     package func encode(into writer: inout ByteWriter) {
@@ -42,16 +31,5 @@ extension ListHoldings: WireMessage {
         self.init(
             node: NodeID(try reader.read()), after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.chunksPerSweep))
-    }
-}
-
-extension HoldingsPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.chunks)
-        writer.writeOptionalMessage(self.next)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(chunks: try reader.readChunkKeys(), next: try reader.readOptionalMessage())
     }
 }

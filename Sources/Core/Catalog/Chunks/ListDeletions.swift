@@ -22,15 +22,12 @@ package struct ListDeletions: Equatable, Sendable {
 
 /// One page of the chunks that a node must delete.
 package struct DeletionPage: Equatable, Sendable {
-    package let chunks: [ChunkKey]
-    /// The cursor for the next page, or `nil` if this is the last.
-    package let next: ChunkKey?
+    package let chunks: Page<ChunkKey, ChunkKey>
     /// Whether the node also has pending copies; see `PendingCopiesQuery`.
     package let hasPendingCopies: Bool
 
-    package init(chunks: [ChunkKey], next: ChunkKey?, hasPendingCopies: Bool = false) {
+    package init(chunks: Page<ChunkKey, ChunkKey>, hasPendingCopies: Bool = false) {
         self.chunks = chunks
-        self.next = next
         self.hasPendingCopies = hasPendingCopies
     }
 }
@@ -68,14 +65,13 @@ extension ListDeletions: WireMessage {
 
 extension DeletionPage: WireMessage {
     package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.chunks)
-        writer.writeOptionalMessage(self.next)
+        writer.write(self.chunks)
         writer.write(self.hasPendingCopies)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
-            chunks: try reader.readChunkKeys(), next: try reader.readOptionalMessage(),
+            chunks: try Page(from: &reader),
             hasPendingCopies: try reader.readBool(field: "has pending copies"))
     }
 }

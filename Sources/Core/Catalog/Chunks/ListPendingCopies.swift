@@ -53,24 +53,16 @@ package struct PendingCopy: Equatable, Sendable {
 package struct PendingCopyPage: Equatable, Sendable {
     /// The log index of the state that was read. Pass it to `ConfirmCopies`.
     package let asOf: LogIndex
-    package let copies: [PendingCopy]
-    /// The cursor for the next page, or `nil` if this is the last.
-    package let next: PendingCopyCursor?
+    package let copies: Page<PendingCopy, PendingCopyCursor>
 
-    package init(asOf: LogIndex, copies: [PendingCopy], next: PendingCopyCursor?) {
+    package init(asOf: LogIndex, copies: Page<PendingCopy, PendingCopyCursor>) {
         self.asOf = asOf
         self.copies = copies
-        self.next = next
     }
 }
 
-/// One page of a scan over all of a group's chunks.
-package struct ChunkRowPage: Sendable {
-    /// The rows, excluding slots that the group doesn't own.
-    package var rows: [(key: ChunkKey, row: ChunkRow)] = []
-    /// The cursor for the next page, or `nil` if this is the last.
-    package var next: ChunkKey?
-}
+/// One page of a scan over the chunks in the slots that a group owns.
+package typealias ChunkRowPage = Page<(key: ChunkKey, row: ChunkRow), ChunkKey>
 
 extension PendingCopyCursor: WireMessage {
     package func encode(into writer: inout ByteWriter) {
@@ -114,15 +106,10 @@ extension PendingCopy: WireMessage {
 extension PendingCopyPage: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.asOf.rawValue)
-        writer.writeMessages(self.copies)
-        writer.writeOptionalMessage(self.next)
+        writer.write(self.copies)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            asOf: LogIndex(try reader.read()),
-            copies: try reader.readMessages(
-                field: "copies", limit: CatalogLimits.chunksPerSweep),
-            next: try reader.readOptionalMessage())
+        self.init(asOf: LogIndex(try reader.read()), copies: try Page(from: &reader))
     }
 }

@@ -44,25 +44,25 @@ package struct ChildrenQuery: Query {
         if found.isPresent { page.locks = try locks.covering(found.items) }
         guard folder.isFolder, self.limit > 0 else { return .found(page) }
         let prefix = CatalogKeys.children(of: folder.number, in: self.drive)
-        let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        if let after { cursor.seek(prefix + after + [0]) }
-        while let row = try cursor.next() {
-            guard page.children.count < self.limit else {
-                page.hasMore = true
-                break
-            }
-            page.children.append(
-                try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key))
+        // A role on a child may take a lookup for each team.
+        let maxCount = CatalogLimits.rowsPerPage / (self.subject.teams.count + 1)
+        var budget = PageBudget(min(self.limit, maxCount), in: view)
+        // The APIs give each child's whole path.
+        budget.extraBytesPerElement = page.folder.folders.reduce(folder.name.utf8.count) {
+            $0 + $1.name.utf8.count
+        }
+        page.children = try budget.page(at: prefix, after: self.after) {
+            (row) throws(StoreError) in try row.decoded(as: Item.self)
         }
         if access.role < .manager {
-            page.roles = try drive.roles(of: self.subject, on: page.children)
+            page.roles = try drive.roles(of: self.subject, on: page.children.items)
                 .filter { $0.value > access.role }
         }
         if self.withSharing, access.role == .manager {
             page.shared = try drive.items(
-                among: page.children, withRows: CatalogKeys.grants(in: self.drive))
+                among: page.children.items, withRows: CatalogKeys.grants(in: self.drive))
             page.linked = try drive.items(
-                among: page.children, withRows: CatalogKeys.links(in: self.drive))
+                among: page.children.items, withRows: CatalogKeys.links(in: self.drive))
         }
         let below = try locks.rows(below: found.items).flatMap(\.locks)
         if !below.isEmpty {
@@ -77,8 +77,8 @@ package struct ChildrenQuery: Query {
 package struct FolderPage: Equatable, Sendable {
     /// The requested item. If it is a file, there are no children.
     package let folder: LocatedItem
-    package fileprivate(set) var children: [Item] = []
-    package fileprivate(set) var hasMore = false
+    /// Never empty if more follow, since no child is skipped.
+    package fileprivate(set) var children = Page<Item, KeySuffix>()
     /// The children that have grants of their own. See `ChildrenQuery.withSharing`.
     package fileprivate(set) var shared: [ItemNumber] = []
     /// The children that have links.
@@ -134,22 +134,13 @@ extension ChildrenQuery: WireMessage {
 }
 
 extension FolderPage: WireMessage {
-    /// Bits of the flags byte.
-    private static let hasMoreBit: UInt8 = 1
-    private static let hasRolesBit: UInt8 = 2
-    private static let hasLocksBit: UInt8 = 4
-
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.folder)
-        writer.writeMessages(self.children)
+        writer.write(self.children)
         for numbers in [self.shared, self.linked] {
             writer.writeArray(numbers) { $0.write($1.rawValue) }
         }
-        writer.write(
-            (self.hasMore ? Self.hasMoreBit : 0) | (self.roles.isEmpty ? 0 : Self.hasRolesBit)
-                | (self.locks.isEmpty ? 0 : Self.hasLocksBit))
-        if !self.locks.isEmpty { writer.writeMessages(self.locks) }
-        guard !self.roles.isEmpty else { return }
+        writer.writeMessages(self.locks)
         writer.writeArray(self.roles.sorted { $0.key < $1.key }) {
             $0.write($1.key.rawValue)
             $0.write($1.value.rawValue)
@@ -158,7 +149,7 @@ extension FolderPage: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(folder: try LocatedItem(from: &reader))
-        self.children = try reader.readMessages(field: "items", limit: CatalogLimits.itemPage)
+        self.children = try Page(from: &reader)
         func numbers() throws(FormatError) -> [ItemNumber] {
             try reader.readArray(field: "shared items", limit: CatalogLimits.itemPage) {
                 (reader) throws(FormatError) in ItemNumber(rawValue: try reader.read())
@@ -166,16 +157,7 @@ extension FolderPage: WireMessage {
         }
         self.shared = try numbers()
         self.linked = try numbers()
-        let at = reader.offset
-        let bits = try reader.read(UInt8.self)
-        guard bits <= Self.hasMoreBit | Self.hasRolesBit | Self.hasLocksBit else {
-            throw .invalid(field: "page flags", offset: at)
-        }
-        self.hasMore = bits & Self.hasMoreBit != 0
-        if bits & Self.hasLocksBit != 0 {
-            self.locks = try reader.readMessages(field: "locks", limit: CatalogLimits.locksPerDrive)
-        }
-        guard bits & Self.hasRolesBit != 0 else { return }
+        self.locks = try reader.readMessages(field: "locks", limit: CatalogLimits.locksPerDrive)
         let roles = try reader.readArray(field: "roles", limit: CatalogLimits.itemPage) {
             (reader) throws(FormatError) in
             (ItemNumber(rawValue: try reader.read()), try DriveRole(from: &reader))

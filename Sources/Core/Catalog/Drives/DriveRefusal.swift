@@ -38,6 +38,8 @@ package enum DriveRefusal: UInt8, CaseIterable, Sendable {
     case noSuchLock = 201
     /// An upload's chunks don't have the content hash that it declared. The upload was aborted.
     case contentMismatch = 226
+    /// A file's media type exceeds `CatalogLimits.mediaTypeBytes`.
+    case mediaTypeTooLong = 227
 }
 
 extension DriveRefusal: CustomStringConvertible {
@@ -75,6 +77,8 @@ extension DriveRefusal: CustomStringConvertible {
             "This item, its folder or something in it is locked. Try again later, or ask a "
                 + "manager to unlock it"
         case .contentMismatch: "The file changed while it was being uploaded. Upload it again"
+        case .mediaTypeTooLong:
+            "A file's media type can have at most \(CatalogLimits.mediaTypeBytes) bytes"
         case .noSuchLock: "This lock has expired, or doesn't apply to this item"
         }
     }

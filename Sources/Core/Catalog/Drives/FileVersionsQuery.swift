@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Returns the old versions of a file that the subject may read, newest first.
-package struct FileVersionsQuery: Query {
+/// Returns one page of the old versions of a file that the subject may read, newest first.
+package struct FileVersionsQuery: PagedQuery {
     package static let rules = QueryRules(tag: 67, answerTag: 67, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -13,9 +13,7 @@ package struct FileVersionsQuery: Query {
     package let limit: Int
     /// Whether to fill in each version's `readers`, for a move to another drive.
     package let includesReaders: Bool
-
-    /// The maximum number of rows that one query examines, including hidden versions.
-    private static let maxRows = 4 * CatalogLimits.listPage
+    package var after: KeySuffix?
 
     package init(
         of path: ItemPath, in drive: BucketName, for subject: some SubjectConvertible,
@@ -30,7 +28,9 @@ package struct FileVersionsQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[FileVersion]> {
+    package func answer(
+        from view: CatalogView
+    ) throws(StoreError) -> QueryResult<Page<FileVersion, KeySuffix>> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(self.path)
@@ -38,23 +38,22 @@ package struct FileVersionsQuery: Query {
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
             found.isVisible(with: access)
         else { return .absent }
-        let cursor = drive.versions(of: item.number)
-        var versions: [FileVersion] = []
-        for _ in 0..<Self.maxRows {
-            guard versions.count < self.limit, let row = try cursor.next() else { break }
-            let version: FileVersion = try CatalogView.decode(
-                row.value, of: CatalogFamilies.rows, row.key)
-            if version.isReadable(by: self.subject, with: access) { versions.append(version) }
-        }
-        guard self.includesReaders, !versions.isEmpty else { return .found(versions) }
-        let others = try self.otherReaders(of: found.items, in: drive, ownedBy: owner)
-        for index in versions.indices where versions[index].readers.isEmpty {
-            let replaced = versions[index].replaced
-            versions[index].readers =
-                [self.subject.user]
-                + others.filter { $0.access.seesHistory(at: replaced) }.map(\.name)
-        }
-        return .found(versions)
+        let others =
+            self.includesReaders
+            ? try self.otherReaders(of: found.items, in: drive, ownedBy: owner) : nil
+        let prefix = CatalogKeys.fileVersions(of: item.number, in: self.drive)
+        return .found(
+            try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
+                (row) throws(StoreError) in
+                var version = try row.decoded(as: FileVersion.self)
+                guard version.isReadable(by: self.subject, with: access) else { return nil }
+                guard let others, version.readers.isEmpty else { return version }
+                let replaced = version.replaced
+                version.readers =
+                    [self.subject.user]
+                    + others.filter { $0.access.seesHistory(at: replaced) }.map(\.name)
+                return version
+            })
     }
 
     /// Returns the owner and the grant recipients who may read a file, excluding the subject.
@@ -80,16 +79,6 @@ package struct FileVersionsQuery: Query {
         }
         return readers
     }
-
-    package static func write(_ answer: [FileVersion], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(
-        from reader: inout ByteReader
-    ) throws(FormatError) -> [FileVersion] {
-        try reader.readMessages(field: "versions", limit: CatalogLimits.listPage)
-    }
 }
 
 extension FileVersionsQuery: WireMessage {
@@ -99,6 +88,7 @@ extension FileVersionsQuery: WireMessage {
         writer.write(self.path)
         writer.write(UInt32(self.limit))
         writer.write(self.includesReaders)
+        writer.writeOptionalMessage(self.after)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -109,5 +99,6 @@ extension FileVersionsQuery: WireMessage {
             of: path, in: drive, for: subject,
             limit: try reader.readPageLimit(CatalogLimits.listPage),
             includesReaders: try reader.readBool())
+        self.after = try reader.readOptionalMessage()
     }
 }

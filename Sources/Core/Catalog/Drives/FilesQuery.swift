@@ -25,10 +25,8 @@ package struct FilesQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    /// A page ends with the file that brings it to this size.
-    private static let pageBytes: UInt64 = 512 << 10
-    /// The estimated size of an item, excluding inline content.
-    private static let itemBytes: UInt64 = 256
+    /// Smaller than other pages, since an edge holds one for as long as a download takes.
+    private static let pageBytes = 512 << 10
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FilesPage> {
         let drive = view.drive(self.drive)
@@ -38,36 +36,26 @@ package struct FilesQuery: Query {
             try drive.access(of: self.subject, to: found.items, ownedBy: owner) != nil
         else { return .absent }
         let prefix = CatalogKeys.children(of: folder.number, in: self.drive)
-        let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        if let after { cursor.seek(prefix + after + [0]) }
-        var page = FilesPage()
-        var bytes: UInt64 = 0
-        while let row = try cursor.next() {
-            let item: Item = try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
-            guard bytes < Self.pageBytes, page.files.count < CatalogLimits.listPage else {
-                page.hasMore = true
-                break
-            }
+        let budget = PageBudget(CatalogLimits.listPage, bytes: Self.pageBytes, in: view)
+        let page: FilesPage = try budget.page(at: prefix, after: self.after) {
+            (row) throws(StoreError) in
+            let item = try row.decoded(as: Item.self)
             let object = try item.file.map { (file) throws(StoreError) in
                 try FoundObject(file.head, in: self.drive, withManifest: true, view)
             }
-            bytes += Self.itemBytes + (item.file?.head.isInline == true ? item.bytes : 0)
-            page.files.append(FilesPage.File(item: item, object: object))
+            return ListedFile(item: item, object: object)
         }
         return .found(page)
     }
 }
 
-/// One page of a `FilesQuery`.
-package struct FilesPage: Equatable, Sendable {
-    package struct File: Equatable, Sendable {
-        package let item: Item
-        /// The file's content, or `nil` for a folder.
-        package let object: FoundObject?
-    }
+package typealias FilesPage = Page<ListedFile, KeySuffix>
 
-    package fileprivate(set) var files: [File] = []
-    package fileprivate(set) var hasMore = false
+/// An item and its content.
+package struct ListedFile: Equatable, Sendable {
+    package let item: Item
+    /// The file's content, or `nil` for a folder.
+    package let object: FoundObject?
 }
 
 extension FilesQuery: WireMessage {
@@ -91,7 +79,7 @@ extension FilesQuery: WireMessage {
     }
 }
 
-extension FilesPage.File: WireMessage {
+extension ListedFile: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.item)
         writer.writeOptionalMessage(self.object)
@@ -99,17 +87,5 @@ extension FilesPage.File: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(item: try Item(from: &reader), object: try reader.readOptionalMessage())
-    }
-}
-
-extension FilesPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.files)
-        writer.write(self.hasMore)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.files = try reader.readMessages(field: "files", limit: CatalogLimits.listPage)
-        self.hasMore = try reader.readBool()
     }
 }

@@ -47,9 +47,6 @@ package struct ItemChangesQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    /// The maximum number of index rows examined per page. A page that reaches it is short.
-    private static let maxStepsPerPage = 10_000
-
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ItemChanges> {
         let drive = view.drive(self.drive)
         guard let bucket = try view.bucket(self.drive), let row = try drive.row() else {
@@ -81,13 +78,12 @@ package struct ItemChangesQuery: Query {
                 ? [ChangePosition(entering: folder, since: self.since)]
                 : self.start[..<steps].map { $0.notBefore(self.since) })
         var reported: Set<ItemNumber> = []
-        for _ in 0..<Self.maxStepsPerPage {
-            guard changes.entries.count < self.limit, !walk.positions.isEmpty else { break }
-            if let entry = try walk.step(), reported.insert(entry.number).inserted {
-                changes.entries.append(entry)
-            }
+        var budget = PageBudget(self.limit, in: view)
+        while !budget.isSpent, !walk.positions.isEmpty {
+            let entry = try walk.step().flatMap { reported.insert($0.number).inserted ? $0 : nil }
+            budget.step(adding: entry, to: &changes.page.items)
         }
-        changes.next = walk.positions
+        changes.page.next = WalkCursor(walk.positions)
         return .found(changes)
     }
 }
@@ -101,9 +97,11 @@ package struct ItemChanges: Equatable, Sendable {
     /// Whether all changes after `since` are available. If not, the client must list the whole tree
     /// again.
     package let isComplete: Bool
-    package fileprivate(set) var entries: [Entry] = []
+    fileprivate var page = Page<Entry, WalkCursor<ChangePosition>>()
+
+    package var entries: [Entry] { self.page.items }
     /// The start of the next page, or empty if this is the last one.
-    package fileprivate(set) var next: [ChangePosition] = []
+    package var next: [ChangePosition] { self.page.next?.positions ?? [] }
 
     package enum Entry: Equatable, Sendable {
         /// The item was created, changed or moved, and is now below the folder.
@@ -295,16 +293,14 @@ extension ItemChanges: WireMessage {
         writer.write(self.folder)
         writer.write(self.driveCreated)
         writer.write(self.isComplete)
-        writer.writeMessages(self.entries)
-        writer.writeMessages(self.next)
+        writer.write(self.page)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             folder: try LocatedItem(from: &reader), driveCreated: try reader.readTimestamp(),
             isComplete: try reader.readBool())
-        self.entries = try reader.readMessages(field: "changes", limit: CatalogLimits.listPage)
-        self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
+        self.page = try Page(from: &reader)
     }
 }
 

@@ -47,7 +47,7 @@ extension PathsQuery: WireMessage {
 private struct PathListing {
     private let drive: DriveView
     private let list: ListObjects
-    private let limit: Int
+    private var budget: PageBudget
     private(set) var page = ObjectPage()
     private var end: ListStart
     /// The most recent common prefix. Further paths with this prefix add nothing to the page.
@@ -60,7 +60,7 @@ private struct PathListing {
     init(_ drive: DriveView, _ list: ListObjects) {
         self.drive = drive
         self.list = list
-        self.limit = min(list.limit, CatalogLimits.listPage)
+        self.budget = PageBudget(list.limit, in: drive.view)
         self.end = list.start
     }
 
@@ -73,7 +73,7 @@ private struct PathListing {
     /// Adds a folder's contents to the page. Returns `false` if the page is full.
     mutating func visit(_ folder: Item, path: [UInt8]) throws(StoreError) -> Bool {
         var last: [UInt8]?
-        var batchCount = self.limit + 1
+        var batchCount = self.list.limit + 1
         while true {
             let children = try self.children(of: folder, path, after: last, maxCount: batchCount)
             for child in children {
@@ -90,29 +90,33 @@ private struct PathListing {
         let common = CatalogView.commonPrefix(
             of: child.path[...], after: self.list.prefix.count, self.list.delimiter)
         if let common {
-            guard self.lastCommonPrefix != common else { return true }
+            guard self.lastCommonPrefix != common,
+                CatalogLimits.objectKeyBytes.contains(common.count)
+            else { return true }
             self.lastCommonPrefix = common
             guard try self.hasPathsAfterStart(below: common) else { return true }
             guard self.hasCapacity() else { return false }
-            self.page.commonPrefixes.append(common)
+            self.budget.step(adding: .commonPrefix(common), to: &self.page.items)
             self.end = .afterPrefix(common)
             return true
         }
+        // Paths that exceed S3's key length are skipped, with everything below them.
+        guard CatalogLimits.objectKeyBytes.contains(child.path.count) else { return true }
         if let sums = child.item.sums, !sums.isEmpty {
             return try self.visit(child.item, path: child.path)
         }
-        // Paths that exceed S3's key length are skipped.
         guard child.path.starts(with: self.list.prefix), self.isAfterStart(child.path),
             let key = ObjectKey(utf8: child.path),
             let emptyETag = Self.emptyETag
         else { return true }
         guard self.hasCapacity() else { return false }
         let item = child.item
-        self.page.entries.append(
+        let object =
             item.file.map { ListedObject(child.path, $0.head) }
-                ?? ListedObject(
-                    key: key, version: item.revision, size: 0, modified: item.updated,
-                    etag: emptyETag, checksums: []))
+            ?? ListedObject(
+                key: key, version: item.revision, size: 0, modified: item.updated,
+                etag: emptyETag, checksums: [])
+        self.budget.step(adding: .entry(object), to: &self.page.items)
         self.end = .after(child.path)
         return true
     }
@@ -128,14 +132,12 @@ private struct PathListing {
             ListObjects(
                 bucket: self.list.bucket, prefix: common, start: self.list.start, limit: 1))
         _ = try probe.visit(root, path: [])
-        return !probe.page.entries.isEmpty
+        return !probe.page.isEmpty
     }
 
     /// Returns whether another entry fits. If not, records the start of the next page.
     private mutating func hasCapacity() -> Bool {
-        guard self.page.entries.count + self.page.commonPrefixes.count == self.limit else {
-            return true
-        }
+        guard self.budget.isSpent else { return true }
         self.page.next = self.end
         return false
     }

@@ -25,10 +25,6 @@ package struct TrashQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    /// The maximum number of rows that one query reads, including each item's ancestors and their
-    /// grants. A user who may see little of a large trash gets short pages.
-    private static let maxRows = 150_000
-
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<TrashPage> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
@@ -37,29 +33,17 @@ package struct TrashQuery: Query {
         if let after {
             cursor.seek(CatalogKeys.trash(after.item, at: after.deleted, in: self.drive) + [0])
         }
-        var page = TrashPage()
-        // Each level costs two rows to find the item, one for the user's grant, and one per team.
-        let rowsPerLevel = 3 + self.subject.teams.count
-        var rows = 0
-        while let row = try cursor.next() {
+        let page: TrashPage = try PageBudget(self.limit, in: view).page(of: cursor) {
+            (row) throws(StoreError) in
             let position = try Self.position(ofKey: row.key, prefixBytes: prefix.count)
             // The ancestors are unavailable if one is permanently deleted or the path is too deep.
-            if let item = try drive.item(position.item),
-                let folders = try drive.folders(above: item)
-            {
-                rows += (folders.count + 1) * rowsPerLevel
+            guard let item = try drive.item(position.item),
+                let folders = try drive.folders(above: item),
                 let access = try drive.access(
-                    of: self.subject, to: folders + [item], ownedBy: owner)
-                if let access, access.seesHistory(at: position.deleted) {
-                    page.items.append(LocatedItem(item, in: folders, for: access))
-                }
-            } else {
-                rows += 2 * CatalogLimits.itemDepth
-            }
-            guard page.items.count < self.limit, rows < Self.maxRows else {
-                page.next = position
-                break
-            }
+                    of: self.subject, to: folders + [item], ownedBy: owner),
+                access.seesHistory(at: position.deleted)
+            else { return (nil, position) }
+            return (LocatedItem(item, in: folders, for: access), position)
         }
         return .found(page)
     }
@@ -76,14 +60,7 @@ package struct TrashQuery: Query {
     }
 }
 
-/// One page of a drive's trash.
-package struct TrashPage: Equatable, Sendable {
-    package fileprivate(set) var items: [LocatedItem] = []
-    /// The start of the next page, or `nil` if this is the last one.
-    package fileprivate(set) var next: TrashPosition?
-
-    package init() {}
-}
+package typealias TrashPage = Page<LocatedItem, TrashPosition>
 
 /// A pagination cursor in the trash.
 package struct TrashPosition: Equatable, Sendable {
@@ -122,17 +99,5 @@ extension TrashPosition: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             deleted: try reader.readTimestamp(), item: ItemNumber(rawValue: try reader.read()))
-    }
-}
-
-extension TrashPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.items)
-        writer.writeOptionalMessage(self.next)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.items = try reader.readMessages(field: "items", limit: CatalogLimits.listPage)
-        self.next = try reader.readOptionalMessage()
     }
 }

@@ -38,23 +38,24 @@ package struct TreeQuery: Query {
         var walk = try TreeWalk(below: folder.number, in: drive, from: self.start)
         let interrupted = self.start.dropFirst(walk.positions.count).map(\.folder)
         var items: [Item] = []
-        while items.count < self.limit, let item = try walk.next() { items.append(item) }
+        var budget = PageBudget(self.limit, in: view)
+        while !budget.isSpent, let item = try walk.next() { budget.step(adding: item, to: &items) }
         return .found(
             TreePage(
-                folder: LocatedItem(folder, in: found.folders, for: access), items: items,
-                interrupted: interrupted, next: walk.positions))
+                folder: LocatedItem(folder, in: found.folders, for: access),
+                items: Page(items, next: WalkCursor(walk.positions)), interrupted: interrupted))
     }
 }
 
 /// One page of a `TreeQuery`.
 package struct TreePage: Equatable, Sendable {
     package let folder: LocatedItem
-    package let items: [Item]
+    package let items: Page<Item, WalkCursor<TreePosition>>
     /// The folders that the previous page ended in, and whose remaining contents are skipped
     /// because they or an ancestor have since been moved or deleted.
     package let interrupted: [ItemNumber]
     /// The start of the next page, or empty if this is the last one.
-    package let next: [TreePosition]
+    package var next: [TreePosition] { self.items.next?.positions ?? [] }
 }
 
 /// The position of a `TreeWalk` in one folder.
@@ -133,18 +134,16 @@ extension TreeQuery: WireMessage {
 extension TreePage: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.folder)
-        writer.writeMessages(self.items)
+        writer.write(self.items)
         writer.writeArray(self.interrupted) { $0.write($1.rawValue) }
-        writer.writeMessages(self.next)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.folder = try LocatedItem(from: &reader)
-        self.items = try reader.readMessages(field: "items", limit: CatalogLimits.itemPage)
+        self.items = try Page(from: &reader)
         self.interrupted = try reader.readArray(field: "folders", limit: CatalogLimits.itemDepth) {
             (reader) throws(FormatError) in ItemNumber(rawValue: try reader.read())
         }
-        self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
     }
 }
 

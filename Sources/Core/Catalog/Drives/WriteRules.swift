@@ -23,6 +23,7 @@ struct WriteRules {
             return violation
         }
         guard try self.permits(item, over: before, in: folders) else { return .forbidden }
+        if item.file?.head.attributes.fitsDrive == false { return .mediaTypeTooLong }
         return try self.isLocked(item, over: before, in: folders) ? .locked : nil
     }
 

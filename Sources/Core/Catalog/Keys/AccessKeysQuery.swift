@@ -20,7 +20,7 @@ package struct AccessKeysQuery: Query {
     }
 
     package static func withoutSecrets(_ answer: AccessKeyPage) -> AccessKeyPage {
-        AccessKeyPage(answer.keys.map(\.withoutSecret), of: answer.slots)
+        answer.map(\.withoutSecret)
     }
 }
 
@@ -34,27 +34,4 @@ extension AccessKeysQuery: WireMessage {
     }
 }
 
-/// One page of a group's access keys.
-package struct AccessKeyPage: Equatable, Sendable {
-    package let keys: [AccessKey]
-    /// The slots that the group owned when it answered. The listing is complete for them.
-    package let slots: SlotTally
-
-    package init(_ keys: [AccessKey], of slots: SlotTally) {
-        self.keys = keys
-        self.slots = slots
-    }
-}
-
-extension AccessKeyPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.keys)
-        writer.write(self.slots)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            try reader.readMessages(field: "access keys", limit: CatalogLimits.accessKeyPage),
-            of: try SlotTally(from: &reader))
-    }
-}
+package typealias AccessKeyPage = GroupPage<AccessKey, AccessKeyID>

@@ -8,13 +8,7 @@ extension CatalogView {
         try self.row(CatalogFamilies.rows, CatalogKeys.masterKeys) ?? MasterKeys()
     }
 
-    /// One page of a scan over all wrapped secrets of a group.
-    package struct SecretPage: Sendable {
-        /// The secrets that aren't wrapped by the requested key.
-        package var secrets: [StoredSecret] = []
-        /// The cursor for the next page, or `nil` if this is the last.
-        package var next: [UInt8]?
-    }
+    package typealias SecretPage = Page<StoredSecret, [UInt8]>
 
     /// Returns one page of the secrets that aren't wrapped by `key`.
     ///
@@ -42,7 +36,7 @@ extension CatalogView {
                 guard let wrappedBy = WrappedSecret.masterKey(of: secret.envelope),
                     wrappedBy != key
                 else { continue }
-                page.secrets.append(secret)
+                page.items.append(secret)
             }
         }
         return page

@@ -11,6 +11,10 @@ package enum CatalogLimits {
     package static let rowsPerCommand = 250_000
     /// The number of rows after which deletion and expiry defer the rest to a later command.
     package static let rowsPerResumableStep = 10_000
+    /// A page ends with the element that brings it to this size.
+    package static let pageBytes = 2 << 20
+    /// A page also ends once it has read this many rows, including those that it doesn't list.
+    package static let rowsPerPage = 50_000
     /// The number of log entries for which a busy folder keeps its position in the change index.
     /// Readers look back this much further.
     package static let changeDelay: UInt64 = 16
@@ -40,6 +44,8 @@ package enum CatalogLimits {
     package static let etagBytes = 1...64
     /// Amazon S3 limits the headers of a PUT to 8 KB in total.
     package static let contentTypeBytes = 8 << 10
+    /// The maximum length of a file's media type in a drive, whose listings include it.
+    package static let mediaTypeBytes = 255
     /// The total size of user metadata names and values (Amazon S3 allows 2 KB).
     package static let userMetadataBytes = 2 << 10
     /// The total size of stored response header names and values.

@@ -9,8 +9,20 @@ internal import Wire
 /// Every read throws `StoreError` if the store fails or a row is corrupt.
 package struct CatalogView: Sendable {
     private let reader: any OrderedReader
+    private var meter: MeteredReader?
 
     package init(_ reader: any OrderedReader) { self.reader = reader }
+
+    /// A view of the same rows that counts `rowsRead`.
+    var metered: CatalogView {
+        let meter = MeteredReader(over: self.reader)
+        var view = CatalogView(meter)
+        view.meter = meter
+        return view
+    }
+
+    /// The number of rows read so far, or 0 unless the view is `metered`.
+    var rowsRead: Int { self.meter.map { .max - $0.remainingRows } ?? 0 }
 
     /// Reads and decodes a row. Values are validated before they are written, so one that can't be
     /// decoded is reported as `StoreError.corrupt`.
@@ -46,11 +58,19 @@ package struct CatalogView: Sendable {
         self.reader.scan(family, range)
     }
 
+    /// Returns the rows with a prefix that follow a key, or all of them.
+    func scan(_ prefix: [UInt8], after key: [UInt8]?) -> any OrderedCursor {
+        let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+        if let key { cursor.seek(key + [0]) }
+        return cursor
+    }
+
     /// Answers a query from this view. Only a slot's owner answers for it, so a caller with a stale
     /// group table gets `.slotNotOwned` instead of stale data.
     package func answer(_ query: AnyQuery) throws(StoreError) -> CatalogAnswer {
         if let refusal = try self.refusal(for: query.slot) { return refusal }
-        return try query.query.anyAnswer(from: self)
+        return try query.query.anyAnswer(
+            from: query.rules.mayAnswerFromMemory ? self : self.metered)
     }
 
     /// Answers a search, and keeps the drive's index in `cache`.
@@ -58,7 +78,7 @@ package struct CatalogView: Sendable {
         _ query: SearchQuery, using cache: inout SearchCache
     ) throws(StoreError) -> CatalogAnswer {
         if let refusal = try self.refusal(for: query.slot) { return refusal }
-        return SearchQuery.erase(try query.answer(from: self, using: &cache))
+        return SearchQuery.erase(try query.answer(from: self.metered, using: &cache))
     }
 
     private func refusal(for slot: Slot?) throws(StoreError) -> CatalogAnswer? {
@@ -99,6 +119,10 @@ package struct CatalogView: Sendable {
 
     package func ownership(of slot: Slot) throws(StoreError) -> SlotOwnership? {
         try self.row(CatalogFamilies.rows, CatalogKeys.slot(slot))
+    }
+
+    func owns(_ slot: Slot) throws(StoreError) -> Bool {
+        if case .owned = try self.ownership(of: slot) { true } else { false }
     }
 
     /// Returns the slots in `range` that the group owns or once owned, in ascending order.

@@ -27,21 +27,12 @@ package struct ManifestPartsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreError) -> QueryResult<[ManifestPart]> {
+    ) throws(StoreError) -> QueryResult<Page<ManifestPart, PartNumber>> {
         .found(
             try view.parts(
                 of: self.manifest, in: self.bucket, from: self.first, limit: self.limit))
     }
 
-    package static func write(_ answer: [ManifestPart], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(
-        from reader: inout ByteReader
-    ) throws(FormatError) -> [ManifestPart] {
-        try reader.readMessages(field: "parts", limit: CatalogLimits.partRowsPerPage)
-    }
 }
 
 extension ManifestPartsQuery: WireMessage {

@@ -8,9 +8,6 @@ extension CatalogView {
     /// The scan seeks past each common prefix without reading its objects, so a page's cost depends
     /// only on its number of entries and common prefixes.
     package func objects(_ list: ListObjects) throws(StoreError) -> ObjectPage {
-        var page = ObjectPage()
-        let limit = min(list.limit, CatalogLimits.listPage)
-        guard limit > 0 else { return page }
         let bucketPrefix = CatalogKeys.bucketPrefix(of: list.bucket)
         let cursor = self.scan(CatalogFamilies.heads, KeyRange(prefix: bucketPrefix + list.prefix))
         switch list.start {
@@ -18,75 +15,54 @@ extension CatalogView {
         // The successor of `key` in byte order is `key` followed by a zero byte.
         case .after(let key): cursor.seek(bucketPrefix + key + [0])
         case .afterPrefix(let prefix):
-            guard Self.seek(cursor, past: bucketPrefix + prefix) else { return page }
+            guard Self.seek(cursor, past: bucketPrefix + prefix) else { return ObjectPage() }
         }
-        var end = list.start
-        while page.entries.count + page.commonPrefixes.count < limit {
-            guard let pair = try cursor.next() else { return page }
-            let key = pair.key.dropFirst(bucketPrefix.count)
+        return try PageBudget(list.limit, in: self).page(of: cursor) { (row) throws(StoreError) in
+            let key = row.key.dropFirst(bucketPrefix.count)
             if let prefix = Self.commonPrefix(of: key, after: list.prefix.count, list.delimiter) {
-                page.commonPrefixes.append(prefix)
-                end = .afterPrefix(prefix)
-                guard Self.seek(cursor, past: bucketPrefix + prefix) else { return page }
-            } else {
-                let head: ObjectHead = try Self.decode(
-                    pair.value, of: CatalogFamilies.heads, pair.key)
-                page.entries.append(ListedObject(Array(key), head))
-                end = .after(Array(key))
+                // A successor always exists, because bucket names never contain 0xFF.
+                _ = Self.seek(cursor, past: bucketPrefix + prefix)
+                return (.commonPrefix(prefix), .afterPrefix(prefix))
             }
+            let head: ObjectHead = try Self.decode(row.value, of: CatalogFamilies.heads, row.key)
+            return (.entry(ListedObject(Array(key), head)), .after(Array(key)))
         }
-        if try cursor.next() != nil { page.next = end }
-        return page
     }
 
     /// Returns one page of an owner's buckets by name, or of all buckets by slot and name. Skips
     /// slots that the group doesn't own.
-    package func buckets(_ list: ListBuckets) throws(StoreError) -> [Bucket] {
-        let limit = min(list.limit, CatalogLimits.bucketPage)
-        guard let owner = list.owner else { return try self.allBuckets(list.after, limit) }
-        let prefix = CatalogKeys.buckets(of: owner)
-        let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        if let after = list.after {
-            cursor.seek(CatalogKeys.bucket(after, of: owner) + [0])
+    package func buckets(_ list: ListBuckets) throws(StoreError) -> Page<Bucket, BucketName> {
+        let budget = PageBudget(list.limit, in: self)
+        guard let owner = list.owner else {
+            let after = list.after.map { CatalogKeys.bucket($0) }
+            return try budget.page(of: self.scan(CatalogKeys.buckets, after: after)) {
+                (row) throws(StoreError) in
+                let bucket = try row.decoded(as: Bucket.self)
+                return (try self.owns(bucket.name.slot) ? bucket : nil, bucket.name)
+            }
         }
-        var buckets: [Bucket] = []
-        while buckets.count < limit, let pair = try cursor.next() {
-            let text = String(decoding: pair.key.dropFirst(prefix.count), as: UTF8.self)
+        let prefix = CatalogKeys.buckets(of: owner)
+        let rows = self.scan(prefix, after: list.after.map { CatalogKeys.bucket($0, of: owner) })
+        return try budget.page(of: rows) { (row) throws(StoreError) in
+            let text = String(decoding: row.key.dropFirst(prefix.count), as: UTF8.self)
             guard let name = BucketName(text), let bucket = try self.bucket(name) else {
                 throw .corrupt("bucket \(text) of \(owner) has an index entry but no row")
             }
-            if case .owned = try self.ownership(of: name.slot) { buckets.append(bucket) }
+            return (try self.owns(name.slot) ? bucket : nil, name)
         }
-        return buckets
-    }
-
-    private func allBuckets(
-        _ after: BucketName?, _ limit: Int
-    ) throws(StoreError) -> [Bucket] {
-        let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.buckets))
-        if let after { cursor.seek(CatalogKeys.bucket(after) + [0]) }
-        var buckets: [Bucket] = []
-        while buckets.count < limit, let pair = try cursor.next() {
-            let bucket: Bucket = try Self.decode(
-                pair.value, of: CatalogFamilies.rows, pair.key)
-            if case .owned = try self.ownership(of: bucket.name.slot) { buckets.append(bucket) }
-        }
-        return buckets
     }
 
     /// Returns one page of access keys. Skips slots that the group doesn't own, whose rows may
     /// still be being imported.
-    package func accessKeys(_ list: ListAccessKeys) throws(StoreError) -> [AccessKey] {
-        let limit = min(list.limit, CatalogLimits.accessKeyPage)
-        let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.accessKeys))
-        if let after = list.after { cursor.seek(CatalogKeys.accessKey(after) + [0]) }
-        var keys: [AccessKey] = []
-        while keys.count < limit, let pair = try cursor.next() {
-            let key: AccessKey = try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)
-            if case .owned = try self.ownership(of: key.id.slot) { keys.append(key) }
+    package func accessKeys(
+        _ list: ListAccessKeys
+    ) throws(StoreError) -> Page<AccessKey, AccessKeyID> {
+        let after = list.after.map { CatalogKeys.accessKey($0) }
+        let rows = self.scan(CatalogKeys.accessKeys, after: after)
+        return try PageBudget(list.limit, in: self).page(of: rows) { (row) throws(StoreError) in
+            let key = try row.decoded(as: AccessKey.self)
+            return (try self.owns(key.id.slot) ? key : nil, key.id)
         }
-        return keys
     }
 
     /// Moves the cursor past every key that begins with `prefix`. Returns false if no key can

@@ -178,25 +178,22 @@ extension CatalogView {
     /// only on its number of entries and common prefixes.
     package func versions(_ list: ListVersions) throws(StoreError) -> VersionPage {
         var page = VersionPage()
-        let limit = min(list.limit, CatalogLimits.listPage)
-        guard limit > 0 else { return page }
+        var budget = PageBudget(list.limit, in: self)
         var iterator = try VersionIterator(list, over: self)
-        var end = list.start
-        while page.entries.count + page.commonPrefixes.count < limit {
-            guard let key = iterator.nextKey else { return page }
+        while let key = iterator.nextKey {
+            guard !budget.isSpent else { return page }
             if let prefix = Self.commonPrefix(
                 of: key[...], after: list.prefix.count, list.delimiter)
             {
-                page.commonPrefixes.append(prefix)
-                end = .afterPrefix(prefix)
+                budget.step(adding: .commonPrefix(prefix), to: &page.items)
+                page.next = .afterPrefix(prefix)
                 try iterator.skip(prefix)
             } else if let version = try iterator.next() {
-                page.entries.append(version)
-                end = .after(key, VersionName(of: version.id))
+                budget.step(adding: .entry(version), to: &page.items)
+                page.next = .after(key, VersionName(of: version.id))
             }
         }
-        if iterator.nextKey != nil { page.next = end }
-        return page
+        return Page(page.items)
     }
 
     fileprivate func idOfVersion(

@@ -31,21 +31,30 @@ package struct ListRequest<Start: ListCursor>: Equatable, Sendable {
 }
 
 /// One page of a bucket's objects, versions or uploads.
-package struct ListPage<Entry: WireMessage & Equatable & Sendable, Start: ListCursor>: Equatable,
-    Sendable
-{
-    package var entries: [Entry] = []
-    package var commonPrefixes: [[UInt8]] = []
-    /// The cursor for the next page, or `nil` if this is the last.
-    package var next: Start?
+package typealias ListPage<Entry: WireMessage & Equatable, Start> = Page<ListedKey<Entry>, Start>
 
-    package init(entries: [Entry] = [], commonPrefixes: [[UInt8]] = [], next: Start? = nil) {
-        self.entries = entries
-        self.commonPrefixes = commonPrefixes
-        self.next = next
+/// An element of a `ListPage`.
+package enum ListedKey<Entry: WireMessage & Equatable>: ListElement, Equatable {
+    case entry(Entry)
+    case commonPrefix([UInt8])
+
+    package var listed: Self { self }
+}
+
+/// Stands for any `ListedKey`, because an extension can't have generic parameters of its own.
+package protocol ListElement {
+    associatedtype Entry: WireMessage, Equatable
+    var listed: ListedKey<Entry> { get }
+}
+
+extension Page where Element: ListElement {
+    package var entries: [Element.Entry] {
+        self.compactMap { if case .entry(let entry) = $0.listed { entry } else { nil } }
     }
 
-    package var isTruncated: Bool { self.next != nil }
+    package var commonPrefixes: [[UInt8]] {
+        self.compactMap { if case .commonPrefix(let prefix) = $0.listed { prefix } else { nil } }
+    }
 }
 
 /// The cursor of a listing in which a key can have several entries: uploads or versions.
@@ -109,20 +118,18 @@ extension ListRequest: WireMessage {
     }
 }
 
-extension ListPage: WireMessage {
+extension ListedKey: WireMessage {
     package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.entries)
-        writer.writeArray(self.commonPrefixes) { $0.writeBytes($1) }
-        writer.writeOptionalMessage(self.next)
+        switch self {
+        case .entry(let entry): writer.write(tag: 0) { $0.write(entry) }
+        case .commonPrefix(let prefix): writer.write(tag: 1) { $0.writeBytes(prefix) }
+        }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            entries: try reader.readMessages(field: "entries", limit: CatalogLimits.listPage),
-            commonPrefixes: try reader.readArray(
-                field: "common prefixes", limit: CatalogLimits.listPage
-            ) { (reader) throws(FormatError) in try reader.readKeyBytes(field: "common prefix") },
-            next: try reader.readOptionalMessage())
+        self =
+            try reader.readBool()
+            ? .commonPrefix(reader.readKeyBytes(field: "prefix")) : .entry(Entry(from: &reader))
     }
 }
 

@@ -16,6 +16,11 @@ package struct ObjectAttributes: Equatable, Sendable {
         self.headers = headers
         self.metadata = metadata
     }
+
+    /// Whether a drive accepts `contentType`.
+    package var fitsDrive: Bool {
+        self.contentType?.utf8.count ?? 0 <= CatalogLimits.mediaTypeBytes
+    }
 }
 
 /// An HTTP header that is stored with an object.

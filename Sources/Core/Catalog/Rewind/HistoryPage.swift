@@ -64,15 +64,8 @@ extension HistoryPage: WireMessage {
         writer.write(self.folder)
         writer.write(self.earliest)
         writer.write(self.freeBytes)
-        writer.writeArray(self.items) {
-            $0.write($1.item)
-            $0.writeOptionalMessage($1.version)
-        }
-        writer.writeArray(self.tombstones) {
-            $0.write($1.row)
-            $0.write($1.folder.rawValue)
-            $0.write($1.isPurged)
-        }
+        writer.writeMessages(self.items)
+        writer.writeMessages(self.tombstones)
         writer.writeMessages(self.overwrites)
         writer.writeMessages(self.next)
     }
@@ -81,21 +74,38 @@ extension HistoryPage: WireMessage {
         self.init(
             folder: try LocatedItem(from: &reader), earliest: try reader.readTimestamp(),
             freeBytes: try reader.read())
-        self.items = try reader.readArray(field: "items", limit: CatalogLimits.listPage) {
-            (reader) throws(FormatError) in
-            var entry = Entry(try Item(from: &reader))
-            entry.version = try reader.readOptionalMessage()
-            return entry
-        }
-        self.tombstones = try reader.readArray(field: "tombstones", limit: CatalogLimits.listPage) {
-            (reader) throws(FormatError) in
-            Tombstone(
-                try ItemTombstone(from: &reader), from: ItemNumber(rawValue: try reader.read()),
-                isPurged: try reader.readBool())
-        }
+        self.items = try reader.readMessages(field: "items", limit: CatalogLimits.listPage)
+        self.tombstones = try reader.readMessages(
+            field: "tombstones", limit: CatalogLimits.listPage)
         self.overwrites = try reader.readMessages(
             field: "overwrites", limit: CatalogLimits.listPage)
         self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth + 1)
+    }
+}
+
+extension HistoryPage.Entry: WireMessage {
+    func encode(into writer: inout ByteWriter) {
+        writer.write(self.item)
+        writer.writeOptionalMessage(self.version)
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        self.item = try Item(from: &reader)
+        self.version = try reader.readOptionalMessage()
+    }
+}
+
+extension HistoryPage.Tombstone: WireMessage {
+    func encode(into writer: inout ByteWriter) {
+        writer.write(self.row)
+        writer.write(self.folder.rawValue)
+        writer.write(self.isPurged)
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        self.row = try ItemTombstone(from: &reader)
+        self.folder = ItemNumber(rawValue: try reader.read())
+        self.isPurged = try reader.readBool()
     }
 }
 

@@ -17,9 +17,6 @@ package struct HistoryQuery: Query {
     /// Whether to read all old versions of the changed files, for a `RewindActivity`.
     package var listsOverwrites = false
 
-    /// The maximum number of rows that one page examines.
-    private static let maxRowsPerPage = 5_000
-
     package init(
         below folder: ItemNumber, since time: Timestamp, in drive: BucketName,
         for subject: some SubjectConvertible, start: [HistoryPosition] = []
@@ -45,10 +42,7 @@ package struct HistoryQuery: Query {
             earliest: max(folder.created, access.since?.time ?? folder.created),
             freeBytes: row.quotaBytes.map { $0 - min($0, row.historyBytes) } ?? .max)
         var walk = try HistoryWalk(self, in: drive, with: access)
-        while !walk.levels.isEmpty, walk.rows < Self.maxRowsPerPage,
-            page.items.count + page.tombstones.count + page.overwrites.count
-                < CatalogLimits.listPage
-        {
+        while !walk.levels.isEmpty, !walk.budget.isSpent {
             try walk.step(into: &page)
         }
         page.next = walk.levels.map(\.position)
@@ -62,8 +56,7 @@ private struct HistoryWalk {
     private let drive: DriveView
     /// The folders from the top down to the current one. Empty at the end.
     private(set) var levels: [(position: HistoryPosition, access: ItemAccess, isFile: Bool)] = []
-    /// The number of rows examined.
-    private(set) var rows = 0
+    private(set) var budget: PageBudget
     /// The remaining rows at the current position, or `nil` if it has just changed.
     private var cursor: (any OrderedCursor)?
 
@@ -71,6 +64,7 @@ private struct HistoryWalk {
     init(_ query: HistoryQuery, in drive: DriveView, with access: ItemAccess) throws(StoreError) {
         self.query = query
         self.drive = drive
+        self.budget = PageBudget(CatalogLimits.listPage, in: drive.view)
         let top = query.start.first.flatMap { $0.folder == query.folder ? $0 : nil }
         self.levels = [(top ?? HistoryPosition(folder: query.folder), access, false)]
         for position in query.start.dropFirst() {
@@ -96,7 +90,7 @@ private struct HistoryWalk {
         if self.cursor == nil, !position.after.isEmpty {
             cursor.seek(prefix + position.after + [0])
         }
-        self.rows += 1
+        self.budget.step(adding: nil, to: &page.items)
         guard let row = try cursor.next() else {
             self.cursor = nil
             self.levels[last].position = HistoryPosition(
@@ -111,7 +105,8 @@ private struct HistoryWalk {
                 row.value, of: CatalogFamilies.rows, row.key)
             // An imported version was replaced in another drive.
             if old.readers.isEmpty, old.isReadable(by: self.query.subject, with: access) {
-                page.overwrites.append(.init(time: old.replaced, saved: old.file.head.modified))
+                let write = HistoryPage.Overwrite(time: old.replaced, saved: old.file.head.modified)
+                self.budget.step(adding: write, to: &page.overwrites)
             }
             return
         }
@@ -125,9 +120,10 @@ private struct HistoryWalk {
         guard tombstone.time > self.query.time, access.seesHistory(at: tombstone.time) else {
             return
         }
-        self.rows += 2
         let isPurged = try self.drive.item(tombstone.number) == nil
-        page.tombstones.append(.init(tombstone, from: position.folder, isPurged: isPurged))
+        self.budget.step(
+            adding: HistoryPage.Tombstone(tombstone, from: position.folder, isPurged: isPurged),
+            to: &page.tombstones)
     }
 
     private mutating func add(
@@ -135,7 +131,7 @@ private struct HistoryWalk {
     ) throws(StoreError) {
         let time = self.query.time
         guard let file = item.file else {
-            page.items.append(.init(item))
+            self.budget.step(adding: HistoryPage.Entry(item), to: &page.items)
             guard self.levels.count < CatalogLimits.itemDepth else { return }
             self.levels.append((HistoryPosition(folder: item.number), access, false))
             self.cursor = nil
@@ -149,7 +145,7 @@ private struct HistoryWalk {
         {
             entry.version = version
         }
-        page.items.append(entry)
+        self.budget.step(adding: entry, to: &page.items)
         guard self.query.listsOverwrites, file.head.modified != item.created else { return }
         self.levels.append((HistoryPosition(folder: item.number), access, true))
         self.cursor = nil
@@ -157,13 +153,12 @@ private struct HistoryWalk {
 
     /// Returns the newest old version that was stored by the query's time. It bisects, since a file
     /// may have any number of versions.
-    private mutating func version(
+    private func version(
         of file: ItemNumber, before current: VersionID
     ) throws(StoreError) -> FileVersion? {
         var (candidates, probe) = (0..<current.position, current.position)
         var newest: FileVersion?
         while !candidates.isEmpty {
-            self.rows += 1
             let cursor = self.drive.versions(of: file)
             let last = VersionID(position: probe, history: .max)
             cursor.seek(CatalogKeys.fileVersion(last, of: file, in: self.drive.name))

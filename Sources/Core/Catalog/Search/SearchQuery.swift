@@ -59,19 +59,23 @@ package struct SearchQuery: Query {
         guard page.status == .ready else { return .found(page) }
 
         let matches = index.matches(of: self, below: self.tops.filter { readable[$0] != nil })
-        (page.total, page.hasMore) = (matches.total, matches.hasMore)
+        page.total = matches.total
+        var budget = PageBudget(self.limit, in: view)
         var paths: [ItemNumber: [Item]] = [:]
         for key in matches.best {
+            guard !budget.isSpent else { return .found(page) }
+            let position = SearchPosition(key: key, drive: self.drive)
+            page.results.next = position
             guard let item = try drive.item(key.number) else { continue }
             if paths[item.folder] == nil { paths[item.folder] = try drive.folders(above: item) }
             guard let folders = paths[item.folder],
                 let access = (folders + [item]).compactMap({ readable[$0.number] }).last
             else { continue }
-            page.results.append(
-                SearchResult(
-                    place: LocatedItem(item, in: folders, for: access),
-                    position: SearchPosition(key: key, drive: self.drive)))
+            let place = LocatedItem(item, in: folders, for: access)
+            budget.step(
+                adding: SearchResult(place: place, position: position), to: &page.results.items)
         }
+        if !matches.hasMore { page.results.next = nil }
         return .found(page)
     }
 }
@@ -88,10 +92,9 @@ package struct SearchPage: Equatable, Sendable {
 
     /// Unless it is `.ready`, the page is empty.
     package fileprivate(set) var status = Status.ready
-    package fileprivate(set) var results: [SearchResult] = []
+    package fileprivate(set) var results = Page<SearchResult, SearchPosition>()
     /// The number of results on all pages.
     package fileprivate(set) var total = 0
-    package fileprivate(set) var hasMore = false
 }
 
 package struct SearchResult: Equatable, Sendable {
@@ -151,12 +154,8 @@ extension SearchQuery: WireMessage {
 extension SearchPage: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.status.rawValue)
-        writer.writeArray(self.results) {
-            $0.write($1.place)
-            $0.write($1.position)
-        }
+        writer.write(self.results)
         writer.write(UInt32(clamping: self.total))
-        writer.write(self.hasMore)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -165,13 +164,20 @@ extension SearchPage: WireMessage {
             throw .invalid(field: "status", offset: at)
         }
         self.status = status
-        self.results = try reader.readArray(field: "results", limit: CatalogLimits.listPage) {
-            (reader) throws(FormatError) in
-            let place = try LocatedItem(from: &reader)
-            return SearchResult(place: place, position: try SearchPosition(from: &reader))
-        }
+        self.results = try Page(from: &reader)
         self.total = Int(try reader.read(UInt32.self))
-        self.hasMore = try reader.readBool()
+    }
+}
+
+extension SearchResult: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.place)
+        writer.write(self.position)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.place = try LocatedItem(from: &reader)
+        self.position = try SearchPosition(from: &reader)
     }
 }
 

@@ -26,21 +26,10 @@ extension CatalogView {
     }
 
     func links(to item: DriveItem) throws(StoreError) -> [DriveLink] {
-        try self.links(CatalogKeys.links(to: item), in: item.drive, limit: .max)
-    }
-
-    /// Returns up to `limit` links to any item of a drive.
-    func links(in drive: BucketName, limit: Int) throws(StoreError) -> [DriveLink] {
-        try self.links(CatalogKeys.links(in: drive), in: drive, limit: limit)
-    }
-
-    private func links(
-        _ prefix: [UInt8], in drive: BucketName, limit: Int
-    ) throws(StoreError) -> [DriveLink] {
-        let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+        let cursor = self.scan(CatalogKeys.links(to: item), after: nil)
         var links: [DriveLink] = []
-        while links.count < limit, let row = try cursor.next() {
-            links.append(try self.link(indexedAs: row.key, in: drive))
+        while let row = try cursor.next() {
+            links.append(try self.link(indexedAs: row.key, in: item.drive))
         }
         return links
     }

@@ -66,13 +66,14 @@ package struct DriveLinksQuery: Query {
     }
 }
 
-/// Returns up to `CatalogLimits.listPage` shared links to any item of a drive.
-package struct AllDriveLinksQuery: Query {
+/// Returns one page of the shared links to any item of a drive.
+package struct AllDriveLinksQuery: PagedQuery {
     package static let rules = QueryRules(tag: 89, answerTag: 89, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     /// The requesting user, who must be a manager of the root.
     package let subject: Subject
+    package var after: KeySuffix?
 
     package init(in drive: BucketName, for subject: some SubjectConvertible) {
         self.drive = drive
@@ -81,7 +82,9 @@ package struct AllDriveLinksQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[DriveLink]> {
+    package func answer(
+        from view: CatalogView
+    ) throws(StoreError) -> QueryResult<Page<DriveLink, KeySuffix>> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner(), let root = try drive.item(.root) else {
             return .noSuchBucket
@@ -89,17 +92,11 @@ package struct AllDriveLinksQuery: Query {
         guard let access = try drive.access(of: self.subject, to: [root], ownedBy: owner),
             access.role >= .manager
         else { return .absent }
-        return .found(try view.links(in: self.drive, limit: CatalogLimits.listPage))
-    }
-
-    package static func write(_ answer: [DriveLink], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(
-        from reader: inout ByteReader
-    ) throws(FormatError) -> [DriveLink] {
-        try reader.readMessages(field: "links", limit: CatalogLimits.listPage)
+        let budget = PageBudget(CatalogLimits.listPage, in: view)
+        return .found(
+            try budget.page(at: CatalogKeys.links(in: self.drive), after: self.after?.bytes) {
+                (row) throws(StoreError) in try view.link(indexedAs: row.key, in: self.drive)
+            })
     }
 }
 
@@ -107,11 +104,13 @@ extension AllDriveLinksQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.drive)
         writer.write(self.subject)
+        writer.writeOptionalMessage(self.after)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         self.init(in: drive, for: try Subject(from: &reader))
+        self.after = try reader.readOptionalMessage()
     }
 }
 

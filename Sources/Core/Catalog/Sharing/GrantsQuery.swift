@@ -2,15 +2,16 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Returns the grants on an item and its visible ancestors or, without a path, all grants in the
-/// drive. The result has at most `CatalogLimits.listPage` grants.
-package struct GrantsQuery: Query {
+/// Returns one page of the grants on an item and its visible ancestors, from the top down, or,
+/// without a path, of all grants in the drive.
+package struct GrantsQuery: PagedQuery {
     package static let rules = QueryRules(tag: 72, answerTag: 72, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     /// The requesting user, who must be a manager.
     package let subject: Subject
     package let path: ItemPath?
+    package var after: KeySuffix?
 
     package init(on path: ItemPath?, in drive: BucketName, for subject: some SubjectConvertible) {
         self.drive = drive
@@ -20,7 +21,9 @@ package struct GrantsQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[ItemGrant]> {
+    package func answer(
+        from view: CatalogView
+    ) throws(StoreError) -> QueryResult<Page<ItemGrant, KeySuffix>> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(self.path ?? ItemPath())
@@ -28,43 +31,36 @@ package struct GrantsQuery: Query {
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
             access.role >= .manager
         else { return .absent }
-        guard self.path != nil else {
-            return .found(
-                try self.grants(CatalogKeys.grants(in: self.drive), drive, for: access))
+        let prefixes =
+            self.path == nil
+            ? [CatalogKeys.grants(in: self.drive)]
+            : found.items.drop { $0.number != access.top }.map {
+                CatalogKeys.grants(on: $0.number, in: self.drive)
+            }
+        var budget = PageBudget(CatalogLimits.listPage, in: view)
+        var page = Page<ItemGrant, KeySuffix>()
+        // A cursor begins with the index of its prefix.
+        let start = self.after?.bytes ?? []
+        for (index, prefix) in zip(UInt8(0)..., prefixes) where index >= start.first ?? 0 {
+            let rows = view.scan(prefix, after: index == start.first ? prefix + start[1...] : nil)
+            while let row = try rows.next() {
+                guard !budget.isSpent else { return .found(page) }
+                budget.step(adding: try Self.grant(row, in: drive, for: access), to: &page.items)
+                page.next = KeySuffix([index] + row.key[prefix.count...])
+            }
         }
-        var grants: [ItemGrant] = []
-        for item in found.items.drop(while: { $0.number != access.top }) {
-            let prefix = CatalogKeys.grants(on: item.number, in: self.drive)
-            grants += try self.grants(prefix, drive, for: access)
-        }
-        return .found(Array(grants.prefix(CatalogLimits.listPage)))
+        return .found(Page(page.items))
     }
 
-    private func grants(
-        _ prefix: [UInt8], _ drive: DriveView, for access: ItemAccess
-    ) throws(StoreError) -> [ItemGrant] {
-        let cursor = drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        var grants: [ItemGrant] = []
-        while grants.count < CatalogLimits.listPage, let row = try cursor.next() {
-            let (number, recipient) = try CatalogKeys.grant(ofKey: row.key)
-            guard let item = try drive.item(number), let folders = try drive.folders(above: item)
-            else { continue }
-            grants.append(
-                ItemGrant(
-                    place: LocatedItem(item, in: folders, for: access), recipient: recipient,
-                    grant: try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)))
-        }
-        return grants
-    }
-
-    package static func write(_ answer: [ItemGrant], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(
-        from reader: inout ByteReader
-    ) throws(FormatError) -> [ItemGrant] {
-        try reader.readMessages(field: "grants", limit: CatalogLimits.listPage)
+    private static func grant(
+        _ row: KeyValue, in drive: DriveView, for access: ItemAccess
+    ) throws(StoreError) -> ItemGrant? {
+        let (number, recipient) = try CatalogKeys.grant(ofKey: row.key)
+        guard let item = try drive.item(number), let folders = try drive.folders(above: item)
+        else { return nil }
+        return ItemGrant(
+            place: LocatedItem(item, in: folders, for: access), recipient: recipient,
+            grant: try row.decoded(as: Grant.self))
     }
 }
 
@@ -80,12 +76,14 @@ extension GrantsQuery: WireMessage {
         writer.write(self.drive)
         writer.write(self.subject)
         writer.writeOptionalMessage(self.path)
+        writer.writeOptionalMessage(self.after)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.drive = try BucketName(from: &reader)
         self.subject = try Subject(from: &reader)
         self.path = try reader.readOptionalMessage()
+        self.after = try reader.readOptionalMessage()
     }
 }
 

@@ -9,7 +9,7 @@ package struct NestedLinksQuery: Query {
 
     package let item: DriveItem
     package let subject: Subject
-    /// `NestedLinks.next` of the previous page, or empty for the first page.
+    /// The previous page's `next`, or empty for the first page.
     package let start: [UInt8]
 
     package init(below item: DriveItem, for subject: some SubjectConvertible, start: [UInt8] = []) {
@@ -28,11 +28,9 @@ package struct NestedLinksQuery: Query {
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
             access.role >= .editor
         else { return .absent }
-        let (links, next) = try drive.links(below: item, from: self.start)
-        return .found(
-            NestedLinks(
-                count: UInt32(links.count), links: access.role >= .manager ? links : [], next: next)
-        )
+        let page = try drive.links(below: item, from: self.start)
+        let visible = access.role >= .manager ? page : Page(next: page.next)
+        return .found(NestedLinks(count: UInt32(page.count), links: visible))
     }
 }
 
@@ -40,42 +38,38 @@ package struct NestedLinksQuery: Query {
 package struct NestedLinks: Equatable, Sendable {
     package let count: UInt32
     /// The links, or empty unless the subject is a manager.
-    package let links: [DriveLink]
-    /// The start of the next page, or empty if this is the last one.
-    package let next: [UInt8]
+    package let links: Page<DriveLink, KeySuffix>
 }
 
 extension DriveView {
-    /// The row budget for one page of `links(below:from:)`. It may be exceeded by the ancestors of
-    /// one item.
+    /// The row budget for one page of `links(below:from:)`. One command revokes a whole page.
     private static let maxRowsPerLinkPage = 512
 
-    /// Returns one page of the links to `top` and its descendants, and the start of the next page.
+    /// Returns one page of the links to `top` and its descendants.
     /// For a folder, the pages together examine every link in the drive.
     func links(
         below top: Item, from start: [UInt8]
-    ) throws(StoreError) -> (links: [DriveLink], next: [UInt8]) {
-        let all = CatalogKeys.links(in: self.name)
+    ) throws(StoreError) -> Page<DriveLink, KeySuffix> {
         let prefix =
-            top.isFolder ? all : CatalogKeys.links(to: DriveItem(top.number, in: self.name))
-        let cursor = self.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        if KeyOrder.precedes(prefix, all + start) { cursor.seek(all + start) }
+            top.isFolder
+            ? CatalogKeys.links(in: self.name)
+            : CatalogKeys.links(to: DriveItem(top.number, in: self.name))
+        let drive = DriveView(self.view.metered, self.name)
         var isBelow: [ItemNumber: Bool] = [top.number: true, .none: false]
-        var (links, rowsLeft) = ([DriveLink](), Self.maxRowsPerLinkPage)
-        while let row = try cursor.next() {
-            guard rowsLeft > 0 else { return (links, Array(row.key.dropFirst(all.count))) }
-            let link = try self.view.link(indexedAs: row.key, in: self.name)
+        let budget = PageBudget(
+            CatalogLimits.listPage, rows: Self.maxRowsPerLinkPage, in: drive.view)
+        return try budget.page(at: prefix, after: start.isEmpty ? nil : start) {
+            (row) throws(StoreError) in
+            let link = try drive.view.link(indexedAs: row.key, in: self.name)
             var (ancestors, number) = ([ItemNumber](), link.item.number)
             while isBelow[number] == nil, ancestors.count <= CatalogLimits.itemDepth {
                 ancestors.append(number)
-                number = try self.item(number)?.folder ?? .none
+                number = try drive.item(number)?.folder ?? .none
             }
             let isMatch = isBelow[number] ?? false
             for step in ancestors { isBelow[step] = isMatch }
-            if isMatch { links.append(link) }
-            rowsLeft -= 2 + 2 * ancestors.count
+            return isMatch ? link : nil
         }
-        return (links, [])
     }
 }
 
@@ -103,13 +97,11 @@ extension NestedLinksQuery: WireMessage {
 extension NestedLinks: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.count)
-        writer.writeMessages(self.links)
-        writer.writeBytes(self.next)
+        writer.write(self.links)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.count = try reader.read()
-        self.links = try reader.readMessages(field: "links", limit: CatalogLimits.listPage)
-        self.next = try reader.readLinkPageStart()
+        self.links = try Page(from: &reader)
     }
 }

@@ -48,7 +48,7 @@ package struct RevokeNestedLinks: Command {
         guard let tree = try entry.tree(of: drive), let item = try tree.view.item(self.item.number),
             case .deleted(_, let deleter) = item.state, deleter == self.subject.user
         else { return .forbidden }
-        let (links, next) = try tree.view.links(below: item, from: self.start)
+        let links = try tree.view.links(below: item, from: self.start)
         for link in links {
             try entry.slotRows.set(
                 DriveLinkRows.self, CatalogKeys.driveLink(link.token, in: drive.slot), to: nil)
@@ -59,7 +59,7 @@ package struct RevokeNestedLinks: Command {
                 .linkDeleted, by: self.subject, item: item.number, name: tree.title(of: item),
                 in: drive, count: UInt32(links.count))
         }
-        return .nestedLinksRevoked(next: next)
+        return .nestedLinksRevoked(next: links.next?.bytes ?? [])
     }
 }
 

@@ -57,20 +57,19 @@ enum ShareRows: SlotRowKind {
 }
 
 /// Returns one page of the items shared with a user, including recently revoked ones.
-package struct SharesQuery: Query {
+package struct SharesQuery: PagedQuery {
     package static let rules = QueryRules(tag: 71, answerTag: 71, mayAnswerFromMemory: false)
 
     /// The user or team that the items are shared with.
     package let user: UserName
     /// The user whose answers determine the shares' states.
     package let member: UserName
-    /// The previous page's last item, or `nil` for the first page.
-    package let after: DriveItem?
+    package var after: KeySuffix?
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
 
     package init(
-        with user: UserName, for member: UserName? = nil, after: DriveItem? = nil,
+        with user: UserName, for member: UserName? = nil, after: KeySuffix? = nil,
         limit: Int = CatalogLimits.listPage
     ) {
         self.user = user
@@ -81,24 +80,15 @@ package struct SharesQuery: Query {
 
     package var slot: Slot? { self.user.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[Share]> {
-        let cursor = view.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.shares(with: self.user)))
-        if let after { cursor.seek(CatalogKeys.share(of: after, with: self.user) + [0]) }
-        var shares: [Share] = []
-        while shares.count < self.limit, let row = try cursor.next() {
-            let share: Share = try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
-            shares.append(share.resolved(for: self.member))
-        }
-        return .found(shares)
-    }
-
-    package static func write(_ answer: [Share], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> [Share] {
-        try reader.readMessages(field: "shares", limit: CatalogLimits.listPage)
+    package func answer(
+        from view: CatalogView
+    ) throws(StoreError) -> QueryResult<Page<Share, KeySuffix>> {
+        let prefix = CatalogKeys.shares(with: self.user)
+        return .found(
+            try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
+                (row) throws(StoreError) in
+                try row.decoded(as: Share.self).resolved(for: self.member)
+            })
     }
 }
 

@@ -2,14 +2,15 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Returns the unfinished file uploads in a drive.
-package struct FileUploadsQuery: Query {
+/// Returns one page of the unfinished file uploads in a drive.
+package struct FileUploadsQuery: PagedQuery {
     package static let rules = QueryRules(tag: 76, answerTag: 76, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     /// The user whose uploads to return, or `nil` for all users. The caller must show those only to
     /// the drive's managers.
     package let user: UserName?
+    package var after: KeySuffix?
 
     package init(of user: UserName?, in drive: BucketName) {
         self.drive = drive
@@ -18,22 +19,18 @@ package struct FileUploadsQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[FileUpload]> {
+    package func answer(
+        from view: CatalogView
+    ) throws(StoreError) -> QueryResult<Page<FileUpload, KeySuffix>> {
         guard try view.drive(self.drive).owner() != nil else { return .noSuchBucket }
+        let budget = PageBudget(CatalogLimits.listPage, in: view)
         return .found(
-            try view.fileUploads(in: self.drive) {
-                $0.user == self.user ?? $0.user
+            try budget.page(at: CatalogKeys.uploads(of: self.drive), after: self.after?.bytes) {
+                (row) throws(StoreError) in
+                let name = UploadName(bucket: self.drive, id: try row.decoded(as: Upload.self).id)
+                let upload = try view.fileUpload(name)
+                return self.user == nil || upload?.user == self.user ? upload : nil
             })
-    }
-
-    package static func write(_ answer: [FileUpload], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(
-        from reader: inout ByteReader
-    ) throws(FormatError) -> [FileUpload] {
-        try reader.readMessages(field: "uploads", limit: CatalogLimits.fileUploadsPerDrive)
     }
 }
 
@@ -55,11 +52,13 @@ extension FileUploadsQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.drive)
         writer.writeOptionalMessage(self.user)
+        writer.writeOptionalMessage(self.after)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         self.init(of: try reader.readOptionalMessage(UserName.self), in: drive)
+        self.after = try reader.readOptionalMessage()
     }
 }
 

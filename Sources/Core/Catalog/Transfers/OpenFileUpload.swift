@@ -81,6 +81,7 @@ package struct OpenFileUpload: SubjectCommand {
         }
         guard let parent = found.folders.last, let name = found.item?.name ?? found.missing.last
         else { return .driveRefused(.isRoot) }
+        guard self.plan.attributes.fitsDrive else { return .driveRefused(.mediaTypeTooLong) }
         let all = try tree.entry.view.fileUploads(in: self.drive) { _ in true }
         let known = all.first {
             $0.isSame(as: self.plan, to: name, in: parent.number, by: self.subject.user)

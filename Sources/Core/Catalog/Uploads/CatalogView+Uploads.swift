@@ -38,9 +38,6 @@ extension CatalogView {
     /// Returns one page of a bucket's open uploads, excluding implicit ones (Amazon S3,
     /// ListMultipartUploads). Its cost depends only on its number of entries and common prefixes.
     package func uploads(_ list: ListUploads) throws(StoreError) -> UploadPage {
-        var page = UploadPage()
-        let limit = min(list.limit, CatalogLimits.listPage)
-        guard limit > 0 else { return page }
         let bucket = list.bucket
         let cursor = self.scan(
             CatalogFamilies.rows,
@@ -55,27 +52,17 @@ extension CatalogView {
             case .afterPrefix(let prefix):
                 Self.seek(cursor, past: CatalogKeys.uploadListing(of: bucket, prefix: prefix))
             }
-        guard mayHaveMore else { return page }
-        var end = list.start
-        while page.entries.count + page.commonPrefixes.count < limit {
-            guard let pair = try cursor.next() else { return page }
-            let upload: ListedUpload = try Self.decode(
-                pair.value, of: CatalogFamilies.rows, pair.key)
+        guard mayHaveMore else { return UploadPage() }
+        return try PageBudget(list.limit, in: self).page(of: cursor) { (row) throws(StoreError) in
+            let upload = try row.decoded(as: ListedUpload.self)
             let key = upload.key.utf8
-            if let prefix = Self.commonPrefix(
-                of: key[...], after: list.prefix.count, list.delimiter)
-            {
-                page.commonPrefixes.append(prefix)
-                end = .afterPrefix(prefix)
-                let past = CatalogKeys.uploadListing(of: bucket, prefix: prefix)
-                guard Self.seek(cursor, past: past) else { return page }
-            } else {
-                page.entries.append(upload)
-                end = .after(key, upload.id)
-            }
+            guard
+                let prefix = Self.commonPrefix(
+                    of: key[...], after: list.prefix.count, list.delimiter)
+            else { return (.entry(upload), .after(key, upload.id)) }
+            _ = Self.seek(cursor, past: CatalogKeys.uploadListing(of: bucket, prefix: prefix))
+            return (.commonPrefix(prefix), .afterPrefix(prefix))
         }
-        if try cursor.next() != nil { page.next = end }
-        return page
     }
 
     /// Returns one page of an upload's parts, or `nil` if the upload isn't open.
@@ -88,32 +75,26 @@ extension CatalogView {
         let cursor = self.scan(
             CatalogFamilies.manifests,
             CatalogKeys.parts(of: name.id.manifest, in: name.bucket, from: first))
-        let limit = min(limit, CatalogLimits.listPage)
-        while page.parts.count < limit, let pair = try cursor.next() {
+        page.parts = try PageBudget(limit, in: self).page(of: cursor) { (row) throws(StoreError) in
             let part: ManifestPart = try Self.decode(
-                pair.value, of: CatalogFamilies.manifests, pair.key)
-            page.parts.append(ListedPart(part))
+                row.value, of: CatalogFamilies.manifests, row.key)
+            return (ListedPart(part), part.number)
         }
-        if page.parts.count == limit { page.isTruncated = try cursor.next() != nil }
         return page
     }
 
     /// Returns one page of a manifest's part rows, starting at `first`.
     package func parts(
         of id: ManifestID, in bucket: BucketName, from first: PartNumber, limit: Int
-    ) throws(StoreError) -> [ManifestPart] {
+    ) throws(StoreError) -> Page<ManifestPart, PartNumber> {
         let cursor = self.scan(
             CatalogFamilies.manifests, CatalogKeys.parts(of: id, in: bucket, from: first))
-        var parts: [ManifestPart] = []
-        var sizeBytes = 0
-        let limit = min(limit, CatalogLimits.partRowsPerPage)
-        while parts.count < limit, sizeBytes < CatalogLimits.partRowsPageBytes,
-            let pair = try cursor.next()
-        {
-            sizeBytes += pair.value.count
-            parts.append(try Self.decode(pair.value, of: CatalogFamilies.manifests, pair.key))
+        let budget = PageBudget(limit, bytes: CatalogLimits.partRowsPageBytes, in: self)
+        return try budget.page(of: cursor) { (row) throws(StoreError) in
+            let part: ManifestPart = try Self.decode(
+                row.value, of: CatalogFamilies.manifests, row.key)
+            return (part, part.number)
         }
-        return parts
     }
 
     func firstPart(

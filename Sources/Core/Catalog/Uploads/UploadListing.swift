@@ -25,14 +25,11 @@ package struct ListedUpload: Equatable, Sendable {
 /// snapshot.
 package struct UploadPartPage: Equatable, Sendable {
     package var revision: UInt64
-    package var parts: [ListedPart] = []
-    /// Whether more parts follow.
-    package var isTruncated = false
+    package var parts: Page<ListedPart, PartNumber>
 
-    package init(revision: UInt64, parts: [ListedPart] = [], isTruncated: Bool = false) {
+    package init(revision: UInt64, parts: Page<ListedPart, PartNumber> = Page()) {
         self.revision = revision
         self.parts = parts
-        self.isTruncated = isTruncated
     }
 }
 
@@ -82,15 +79,11 @@ extension ListedUpload: WireMessage {
 extension UploadPartPage: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.revision)
-        writer.writeMessages(self.parts)
-        writer.write(self.isTruncated)
+        writer.write(self.parts)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            revision: try reader.read(),
-            parts: try reader.readMessages(field: "parts", limit: CatalogLimits.listPage),
-            isTruncated: try reader.readBool())
+        self.init(revision: try reader.read(), parts: try Page(from: &reader))
     }
 }
 

@@ -30,19 +30,17 @@ package struct TeamsQuery: Query {
     }
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<TeamsPage> {
-        .found(
-            TeamsPage(
-                teams: try view.users.teams(after: self.after, limit: self.limit),
-                slots: try view.ownedSlots()))
+        let rows = view.scan(CatalogKeys.teams, after: self.after.map { CatalogKeys.team($0) })
+        let teams = try PageBudget(self.limit, in: view).page(of: rows) {
+            (row) throws(StoreError) -> (Team?, UserName) in
+            let team = try row.decoded(as: Team.self)
+            return (try view.owns(team.name.slot) ? team : nil, team.name)
+        }
+        return .found(TeamsPage(teams, of: try view.ownedSlots()))
     }
 }
 
-/// One page of a group's teams.
-package struct TeamsPage: Equatable, Sendable {
-    package let teams: [Team]
-    /// The slots that the group owned at the time. The listing is complete for these.
-    package let slots: SlotTally
-}
+package typealias TeamsPage = GroupPage<Team, UserName>
 
 extension TeamQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.name) }
@@ -62,18 +60,5 @@ extension TeamsQuery: WireMessage {
         self.init(
             after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.usersPage))
-    }
-}
-
-extension TeamsPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.teams)
-        writer.write(self.slots)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            teams: try reader.readMessages(field: "teams", limit: CatalogLimits.usersPage),
-            slots: try SlotTally(from: &reader))
     }
 }

@@ -16,23 +16,28 @@ package struct UsersQuery: Query {
     }
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UsersPage> {
-        var users: [ListedUser] = []
-        for user in try view.users.page(after: self.after, limit: self.limit) {
+        let rows = view.scan(CatalogKeys.users, after: self.after.map { CatalogKeys.user($0) })
+        let users = try PageBudget(self.limit, in: view).page(of: rows) {
+            (pair) throws(StoreError) -> (ListedUser?, UserName) in
+            let user = try pair.decoded(as: User.self)
+            guard try view.owns(user.name.slot) else { return (nil, user.name) }
             let drive = view.drive(user.name.drive)
             let row = try drive.row()
-            users.append(
-                ListedUser(
-                    user: user, hasTwoFactor: try view.users.twoFactor(of: user.name) != nil,
-                    usedBytes: (try drive.item(.root)?.bytes ?? 0) &+ (row?.reservedBytes ?? 0),
-                    quotaBytes: row?.quotaBytes))
+            let listed = ListedUser(
+                user: user, hasTwoFactor: try view.users.twoFactor(of: user.name) != nil,
+                usedBytes: (try drive.item(.root)?.bytes ?? 0) &+ (row?.reservedBytes ?? 0),
+                quotaBytes: row?.quotaBytes)
+            return (listed, user.name)
         }
         return .found(UsersPage(users, of: try view.ownedSlots()))
     }
 
     package static func withoutSecrets(_ answer: UsersPage) -> UsersPage {
-        var users = answer.users
-        for index in users.indices { users[index].user = users[index].user.withoutSecrets }
-        return UsersPage(users, of: answer.slots)
+        answer.map {
+            var listed = $0
+            listed.user = listed.user.withoutSecrets
+            return listed
+        }
     }
 }
 
@@ -45,17 +50,7 @@ package struct ListedUser: Equatable, Sendable {
     package let quotaBytes: UInt64?
 }
 
-/// One page of a group's users.
-package struct UsersPage: Equatable, Sendable {
-    package let users: [ListedUser]
-    /// The slots that the group owned at the time. The listing is complete for these.
-    package let slots: SlotTally
-
-    package init(_ users: [ListedUser], of slots: SlotTally) {
-        self.users = users
-        self.slots = slots
-    }
-}
+package typealias UsersPage = GroupPage<ListedUser, UserName>
 
 extension UsersQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
@@ -85,18 +80,5 @@ extension ListedUser: WireMessage {
         self.quotaBytes = try reader.readOptional { (reader) throws(FormatError) in
             try reader.read()
         }
-    }
-}
-
-extension UsersPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeMessages(self.users)
-        writer.write(self.slots)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            try reader.readMessages(field: "users", limit: CatalogLimits.usersPage),
-            of: try SlotTally(from: &reader))
     }
 }

@@ -62,28 +62,4 @@ package struct UsersView {
         return sessions
     }
 
-    /// Returns one page of the teams in the group's slots, ordered by slot and name.
-    func teams(after: UserName?, limit: Int) throws(StoreError) -> [Team] {
-        let cursor = self.view.scan(CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.teams))
-        if let after { cursor.seek(CatalogKeys.team(after) + [0]) }
-        var teams: [Team] = []
-        while teams.count < limit, let pair = try cursor.next() {
-            let team: Team = try CatalogView.decode(pair.value, of: CatalogFamilies.rows, pair.key)
-            if case .owned = try self.view.ownership(of: team.name.slot) { teams.append(team) }
-        }
-        return teams
-    }
-
-    /// Returns one page of the users in the group's slots, ordered by slot and name.
-    func page(after: UserName?, limit: Int) throws(StoreError) -> [User] {
-        let cursor = self.view.scan(CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.users))
-        if let after { cursor.seek(CatalogKeys.user(after) + [0]) }
-        var users: [User] = []
-        while users.count < limit, let pair = try cursor.next() {
-            let user: User = try CatalogView.decode(
-                pair.value, of: CatalogFamilies.rows, pair.key)
-            if case .owned = try self.view.ownership(of: user.name.slot) { users.append(user) }
-        }
-        return users
-    }
 }

@@ -60,15 +60,15 @@ struct DriveWalk {
             let page = try await self.drives.query(
                 FilesQuery(in: place.folder, of: self.drive, for: subject, after: place.after),
                 deadline: deadline)
-            if page.hasMore, let last = page.files.last {
+            if let next = page.next {
                 self.places.append(
                     Place(
                         folder: place.folder, parent: place.parent, name: place.name,
                         depth: place.depth,
-                        after: last.item.name.key))
+                        after: next.bytes))
             }
             let path = place.path
-            let entries = page.files.map {
+            let entries = page.map {
                 Entry(path: path + $0.item.name.description, item: $0.item, object: $0.object)
             }
             for entry in entries.reversed() where entry.item.isFolder {

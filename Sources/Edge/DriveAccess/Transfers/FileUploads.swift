@@ -223,7 +223,7 @@ package struct FileUploads: Sendable {
     ) async throws(DriveError) -> [FileUpload] {
         let usage = try await self.drives.drive(drive, for: subject, deadline: deadline).usage()
         guard usage.role == .manager else { throw .refused(.forbidden) }
-        return try await self.drives.query(FileUploadsQuery(of: nil, in: drive), deadline: deadline)
+        return try await self.drives.all(FileUploadsQuery(of: nil, in: drive), deadline: deadline)
     }
 
     // MARK: Combining parts
@@ -263,7 +263,7 @@ package struct FileUploads: Sendable {
                 file.head.manifest, in: drive, from: first, limit: CatalogLimits.partRowsPerPage)
             let parts = try await self.drives.query(query, deadline: deadline)
             hashes.formUnion(parts.compactMap(\.sha256))
-            next = parts.last?.number.next
+            next = parts.next?.next
         }
         return hashes
     }
@@ -281,7 +281,7 @@ package struct FileUploads: Sendable {
                     of: name.id, in: name.bucket, after: parts.last?.number, deadline: deadline)
                 parts += page.parts
                 revision = min(revision, page.revision)
-                if !page.isTruncated { return (parts, revision) }
+                if !page.parts.hasMore { return (parts, revision) }
             }
         } catch {
             if case .noSuchUpload = error { return nil }

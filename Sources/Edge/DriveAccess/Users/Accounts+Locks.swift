@@ -38,7 +38,7 @@ extension Accounts {
         let shares = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.query(SharesQuery(with: principal), deadline: deadline).found
         }
-        let editable = (shares ?? []).filter { $0.notice.role ?? .viewer >= .editor }
+        let editable = (shares?.items ?? []).filter { $0.notice.role ?? .viewer >= .editor }
         let drives =
             try await self.drives(of: principal, deadline: deadline)
             + editable.map(\.notice.item.drive)

@@ -20,10 +20,10 @@ enum AuditOperations {
         } else {
             try await GrantOperations.checkManager(of: FileReference(drive, ItemPath()), request)
         }
-        var place: AuditPosition?
+        var place: KeySuffix?
         if let cursor = request.parameter("cursor") {
-            place = Base64.decodeForURL(cursor).flatMap { AuditPosition(bytes: $0) }
-            guard place != nil else {
+            place = Base64.decodeForURL(cursor).map { KeySuffix($0) }
+            guard place?.bytes.count == AuditQuery.cursorBytes else {
                 throw .invalidCursor()
             }
         }
@@ -33,7 +33,7 @@ enum AuditOperations {
             let query = AuditQuery(
                 of: drive, for: subject, after: place, limit: limit - entries.count)
             let page = try await request.query(query)
-            entries += page.entries.filter { !isAboutAccount || $0.item == nil }
+            entries += page.filter { !isAboutAccount || $0.item == nil }
             place = page.next
             if place == nil || entries.count >= limit { break }
         }

@@ -24,13 +24,12 @@ enum SearchOperations {
         } else {
             page = await search.page(deadline: request.deadline)
         }
-        let last = page.hasMore ? page.results.last?.position : nil
         await request.respond(
             .ok,
             [
                 "files": .array(page.results.map { self.describe($0, in: terms.order) }),
                 "total": .integer(page.total),
-                "next_cursor": last.map { .text(Base64.encodeForURL($0.encoded)) } ?? .null,
+                "next_cursor": page.next.map { .text(Base64.encodeForURL($0.encoded)) } ?? .null,
                 "unavailable": self.names(of: page.unavailable),
                 "indexing": self.names(of: page.indexing),
             ])

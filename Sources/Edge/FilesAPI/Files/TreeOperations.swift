@@ -40,7 +40,7 @@ enum TreeOperations {
             ]))
     }
 
-    private static func digest(of items: [Item]) -> JSONValue {
+    private static func digest(of items: some Sequence<Item>) -> JSONValue {
         var digest = TreeDigest()
         for item in items {
             digest.add(

@@ -106,7 +106,7 @@ enum UploadOperations {
             }
         }
         let known = try await unlessRefused { () async throws(DriveError) in
-            try await request.drives.query(
+            try await request.drives.all(
                 FileUploadsQuery(of: subject.user, in: drive), deadline: deadline
             )
             // The senders of a file request upload in the name of its creator.
@@ -132,7 +132,7 @@ enum UploadOperations {
     ) async throws(Refusal) -> JSONValue? {
         let subject = try request.subject
         return try await mappingErrors { () throws(DriveError) in
-            let uploads = try await request.drives.query(
+            let uploads = try await request.drives.all(
                 FileUploadsQuery(of: subject.user, in: file.drive),
                 deadline: request.deadline)
             guard file.path.names.isEmpty,

@@ -10,7 +10,9 @@ enum VersionOperations {
     static func list(_ request: FilesRequest) async throws(Refusal) {
         let file = try request.file
         let query = FileVersionsQuery(of: file.path, in: file.drive, for: try request.subject)
-        let versions = try await request.query(query)
+        let versions = try await mappingErrors { () throws(DriveError) in
+            try await request.drives.all(query, deadline: request.deadline)
+        }
         await request.respond(
             .ok, .object([Member("versions", .array(versions.map(Self.describe)))]))
     }

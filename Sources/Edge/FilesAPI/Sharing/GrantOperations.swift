@@ -12,7 +12,9 @@ enum GrantOperations {
         let file = try request.file
         try await self.checkManager(of: file, request)
         let query = GrantsQuery(on: file.path, in: file.drive, for: try request.subject)
-        let grants = try await request.query(query)
+        let grants = try await mappingErrors { () throws(DriveError) in
+            try await request.drives.all(query, deadline: request.deadline)
+        }
         let names = await request.accounts.displayNames(
             of: Set(grants.map(\.recipient)), deadline: request.deadline)
         let documents = grants.map { grant in

@@ -81,7 +81,7 @@ enum ShareOperations {
         var links: [JSONValue] = []
         for drive in [subject.user.drive] + others.map(\.drive) {
             do throws(DriveError) {
-                let given = try await request.drives.query(
+                let given = try await request.drives.all(
                     GrantsQuery(on: nil, in: drive, for: subject),
                     deadline: request.deadline)
                 grants += given.filter { self.isShared($0.place, by: subject) }
@@ -106,7 +106,7 @@ enum ShareOperations {
         into drive: BucketName, _ request: FilesRequest, _ subject: Subject
     ) async throws(DriveError) -> [JSONValue] {
         let deadline = request.deadline
-        let links = try await request.drives.query(
+        let links = try await request.drives.all(
             AllDriveLinksQuery(in: drive, for: subject), deadline: deadline)
         let places = try await request.drives.places(
             of: links.map(\.item), for: subject, deadline: deadline)

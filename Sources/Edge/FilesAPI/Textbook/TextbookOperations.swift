@@ -142,7 +142,7 @@ enum TextbookOperations {
             in: try await request.document(limitBytes: self.documentLimitBytes))
         let present = try await mappingErrors { () throws(DriveError) -> Set<[UInt8]> in
             let uploads = FileUploads(request.drives)
-            let known = try await request.drives.query(
+            let known = try await request.drives.all(
                 FileUploadsQuery(of: subject.user, in: file.drive),
                 deadline: request.deadline)
             let unfinished = known.last { $0.item == file.path.start && $0.finished == nil }

@@ -129,7 +129,7 @@ struct TrashCollection {
                     Self.defaultValues(child, id) + [name],
                     at: place + (child.isFolder ? "/" : ""), in: &response)
             }
-            (after, hasMore) = (page.children.last?.name.key, page.hasMore)
+            (after, hasMore) = (page.nextKey, page.children.hasMore)
             return true
         }
     }

@@ -36,7 +36,7 @@ struct VersionCollection {
         let query = FileVersionsQuery(
             of: ItemPath(from: item.number), in: item.drive, for: self.request.subject)
         let versions = try await mappingErrors { () throws(DriveError) in
-            try await self.request.drives.query(query, deadline: self.request.deadline)
+            try await self.request.drives.all(query, deadline: self.request.deadline)
         }
         let fileName = try await mappingErrors { () throws(DriveError) in
             try await self.request.drives.find(

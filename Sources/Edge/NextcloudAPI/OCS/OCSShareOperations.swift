@@ -128,7 +128,7 @@ struct OCSShareOperations {
     ) async throws(DAVProblem) -> [Share] {
         let path = ItemPath(from: place.item.number)
         let grants = try await self.withDrives { drives, subject, deadline throws(DriveError) in
-            try await drives.query(
+            try await drives.all(
                 GrantsQuery(on: path, in: drive, for: subject), deadline: deadline)
         }
         let links = try await self.withDrives { drives, subject, deadline throws(DriveError) in
@@ -143,10 +143,10 @@ struct OCSShareOperations {
     private func all() async throws(DAVProblem) -> [Share] {
         let own = self.own
         let grants = try await self.withDrives { drives, subject, deadline throws(DriveError) in
-            try await drives.query(GrantsQuery(on: nil, in: own, for: subject), deadline: deadline)
+            try await drives.all(GrantsQuery(on: nil, in: own, for: subject), deadline: deadline)
         }
         let links = try await self.withDrives { drives, subject, deadline throws(DriveError) in
-            try await drives.query(AllDriveLinksQuery(in: own, for: subject), deadline: deadline)
+            try await drives.all(AllDriveLinksQuery(in: own, for: subject), deadline: deadline)
         }
         var shares = grants.map { Share.grant($0, own) }
         for link in links {

@@ -90,7 +90,7 @@ struct TreeSearch {
             }
             count += self.add(page.results.map(\.place), in: folder.drive, to: &found)
             left -= page.results.count
-            search.after = page.hasMore ? page.results.last?.position : nil
+            search.after = page.next
         } while search.after != nil && left > 0 && count < found.criteria.limit
     }
 

@@ -175,7 +175,7 @@ struct ChunkedUploads {
                     deadline: self.request.deadline)
             }
             parts += page.parts
-            if !page.isTruncated { return (parts, page.revision) }
+            if !page.parts.hasMore { return (parts, page.revision) }
         }
     }
 }

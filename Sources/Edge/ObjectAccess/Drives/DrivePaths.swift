@@ -208,7 +208,7 @@ struct DrivePaths {
         case .changed: .preconditionFailed
         case .locked: .locked
         case .noSuchUpload: .noSuchUpload
-        case .quotaExceeded, .trashFull, .wrongKind, .nameTaken, .tooDeep:
+        case .quotaExceeded, .trashFull, .wrongKind, .nameTaken, .tooDeep, .mediaTypeTooLong:
             .unusablePath(refusal.description)
         case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
             .outsideHistory, .tooManyChanges, .rewindInProgress,

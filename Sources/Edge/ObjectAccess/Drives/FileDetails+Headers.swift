@@ -39,16 +39,19 @@ extension ObjectAttributes {
 }
 
 extension ObjectAccess {
-    /// Throws `.encodedContent` if the attributes have a content coding and the bucket is a drive.
-    /// Sync clients and archives would mistake the encoded bytes for the file.
-    package func checkEncoding(
+    /// Refuses, before any body is sent, what a drive doesn't accept: a long media type, or a
+    /// content coding, whose bytes sync clients and archives would mistake for the file.
+    ///
+    /// - Throws: `.encodedContent` or `.unusablePath`, only if the bucket is a drive.
+    package func checkAttributes(
         of attributes: ObjectAttributes?, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) {
-        guard let header = attributes?.headers.first(where: { $0.name == "content-encoding" }),
-            ObjectAttributes.isEncoding(header.value),
+        let coding = attributes?.headers.first { $0.name == "content-encoding" }
+        let isEncoded = coding.map { ObjectAttributes.isEncoding($0.value) } ?? false
+        guard isEncoded || attributes?.fitsDrive == false,
             try await self.buckets.cachedBucket(bucket, deadline: deadline).isDrive
         else { return }
-        throw .encodedContent
+        throw isEncoded ? .encodedContent : .unusablePath(DriveRefusal.mediaTypeTooLong.description)
     }
 }
 

@@ -145,7 +145,7 @@ extension Metadata {
         let query = ManifestPartsQuery(
             manifest, in: bucket, from: first, limit: CatalogLimits.partRowsPerPage)
         switch try await self.query(query, deadline: deadline) {
-        case .found(let rows): return rows
+        case .found(let rows): return rows.items
         case .absent, .noSuchBucket: return []
         }
     }

@@ -75,7 +75,8 @@ extension ObjectAccess {
         _ source: CopySource, to target: ObjectName, _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
     ) async throws(AccessError) -> Result<CopiedObject, Refusal> {
-        try await self.checkEncoding(of: options.attributes, in: target.bucket, deadline: deadline)
+        try await self.checkAttributes(
+            of: options.attributes, in: target.bucket, deadline: deadline)
         let paths = try await self.paths(in: target.bucket, deadline: deadline)
         guard source.name.bucket == target.bucket else {
             return try await self.copyAcrossBuckets(

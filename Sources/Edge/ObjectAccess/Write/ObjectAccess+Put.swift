@@ -39,7 +39,7 @@ extension ObjectAccess {
         _ options: PutOptions, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> StoredObject {
         try self.bodies.checkSize(options.stated)
-        try await self.checkEncoding(of: options.attributes, in: bucket, deadline: deadline)
+        try await self.checkAttributes(of: options.attributes, in: bucket, deadline: deadline)
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let paths = try await self.paths(in: open.bucket, deadline: deadline)
         if let paths, key.utf8.last == UInt8(ascii: "/"), options.stated.sizeBytes == 0 {

@@ -68,7 +68,7 @@ extension ObjectAccess {
         of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
         checksum: UploadChecksum? = nil, deadline: Instant
     ) async throws(AccessError) -> UploadID {
-        try await self.checkEncoding(of: attributes, in: bucket, deadline: deadline)
+        try await self.checkAttributes(of: attributes, in: bucket, deadline: deadline)
         let known = try await self.buckets.open(bucket, deadline: deadline)
         let open = OpenUpload(
             bucket: bucket, key: key, sealedFor: known.bucket.version, attributes: attributes,
@@ -273,9 +273,9 @@ extension ObjectAccess {
         of upload: Upload, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> UploadContents? {
         var page = try await self.listParts(of: upload.id, in: bucket, deadline: deadline)
-        var parts = page.parts
+        var parts = page.parts.items
         let revision = page.revision
-        while page.isTruncated {
+        while page.parts.hasMore {
             page = try await self.listParts(
                 of: upload.id, in: bucket, after: parts.last?.number, deadline: deadline)
             guard page.revision == revision else { return nil }

@@ -51,14 +51,14 @@ extension ListingRequest {
                 if let next = page.next {
                     xml.element("NextContinuationToken", ContinuationToken.text(next))
                 }
-                xml.element("KeyCount", page.entries.count + page.commonPrefixes.count)
+                xml.element("KeyCount", page.count)
             }
             xml.element("MaxKeys", self.maxKeys)
             if !self.delimiter.isEmpty {
                 xml.element("Delimiter", utf8: encoded(self.delimiter))
             }
             if self.encodesNames { xml.element("EncodingType", "url") }
-            xml.element("IsTruncated", page.isTruncated)
+            xml.element("IsTruncated", page.hasMore)
             for object in page.entries {
                 xml.element("Contents") { xml in
                     xml.element("Key", utf8: encoded(object.key.utf8))

@@ -41,7 +41,7 @@ enum MultipartOperations {
         let body = request.body(put.form)
         let stored: StoredPart
         do throws(AccessError) {
-            try await request.access.checkEncoding(
+            try await request.access.checkAttributes(
                 of: put.options.attributes, in: object.bucket, deadline: request.deadline)
             stored = try await request.access.putPart(
                 number, of: upload, of: object.key, in: object.bucket, body,

@@ -86,11 +86,11 @@ package enum UploadDocuments {
             xml.element("StorageClass", "STANDARD")
             if let checksum { xml.checksumKind(checksum) }
             xml.element("PartNumberMarker", marker?.rawValue ?? 0)
-            if page.isTruncated, let last = page.parts.last {
-                xml.element("NextPartNumberMarker", last.number.rawValue)
+            if let last = page.parts.next {
+                xml.element("NextPartNumberMarker", last.rawValue)
             }
             xml.element("MaxParts", limit)
-            xml.element("IsTruncated", page.isTruncated)
+            xml.element("IsTruncated", page.parts.hasMore)
             for part in page.parts {
                 xml.element("Part") { xml in
                     xml.element("PartNumber", part.number.rawValue)

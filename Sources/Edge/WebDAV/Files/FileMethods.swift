@@ -91,9 +91,7 @@ package enum FileMethods {
     static func describe(
         _ upload: inout DriveAccess.Upload, by head: RequestHead
     ) throws(DAVProblem) -> ClientChecksums {
-        if let type = head.headers.stated("content-type"), type != "application/octet-stream",
-            type.utf8.count <= CatalogLimits.contentTypeBytes
-        {
+        if let type = head.headers.stated("content-type"), type != "application/octet-stream" {
             upload.attributes.contentType = type
         }
         upload.stated.sizeBytes = head.contentLength

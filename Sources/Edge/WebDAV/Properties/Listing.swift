@@ -194,7 +194,7 @@ struct Listing {
             throw .notFound
         }
         return Page(
-            place: page.folder, children: page.children, hasMore: page.hasMore,
+            place: page.folder, children: page.children.items, hasMore: page.children.hasMore,
             role: page.role(on:), locks: page.locks(at: self.request.drives.lockTime))
     }
 

@@ -1,0 +1,101 @@
+package import Primitives
+package import Wire
+
+/// One page of a listing. It ends where its `PageBudget` is spent, so it may be short or even
+/// empty although more follows. Only `next` tells.
+package struct Page<Element, Cursor> {
+    package var items: [Element]
+    /// Where the next page begins, or `nil` if this is the last one.
+    package var next: Cursor?
+
+    package init(_ items: [Element] = [], next: Cursor? = nil) {
+        self.items = items
+        self.next = next
+    }
+
+    package var hasMore: Bool { self.next != nil }
+}
+
+extension Page: RandomAccessCollection {
+    package var startIndex: Int { 0 }
+    package var endIndex: Int { self.items.count }
+    package subscript(index: Int) -> Element { self.items[index] }
+}
+
+extension Page: Equatable where Element: Equatable, Cursor: Equatable {}
+extension Page: Sendable where Element: Sendable, Cursor: Sendable {}
+
+extension Page: WireMessage where Element: WireMessage, Cursor: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeMessages(self.items)
+        writer.writeOptionalMessage(self.next)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.items = try reader.readMessages(field: "page", limit: CatalogLimits.itemPage)
+        self.next = try reader.readOptionalMessage()
+    }
+}
+
+/// The cursor of a listing in key order: the last key read, without the prefix of all its rows.
+package struct KeySuffix: WireMessage, Equatable {
+    package let bytes: [UInt8]
+
+    package init(_ bytes: [UInt8]) { self.bytes = bytes }
+
+    package func encode(into writer: inout ByteWriter) { writer.writeBytes(self.bytes) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.bytes = try reader.readKeyBytes(field: "cursor")
+    }
+}
+
+/// The cursor of a listing that walks a tree: a position in each folder, from the top down.
+package struct WalkCursor<Position: WireMessage & Equatable>: WireMessage, Equatable {
+    let positions: [Position]
+
+    /// Returns `nil` if the walk has ended.
+    init?(_ positions: [Position]) {
+        guard !positions.isEmpty else { return nil }
+        self.positions = positions
+    }
+
+    package func encode(into writer: inout ByteWriter) { writer.writeMessages(self.positions) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.positions = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
+    }
+}
+
+/// One group's page of a listing that spans all groups.
+package struct GroupPage<Row: WireMessage & Equatable, Cursor: WireMessage & Equatable>: Equatable {
+    package let rows: Page<Row, Cursor>
+    /// The slots that the group owned when it answered. The listing is complete for them.
+    package let slots: SlotTally
+
+    package init(_ rows: Page<Row, Cursor>, of slots: SlotTally) {
+        self.rows = rows
+        self.slots = slots
+    }
+
+    func map(_ transform: (Row) -> Row) -> Self {
+        Self(Page(self.rows.map(transform), next: self.rows.next), of: self.slots)
+    }
+}
+
+extension GroupPage: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.rows)
+        writer.write(self.slots)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try Page(from: &reader), of: try SlotTally(from: &reader))
+    }
+}
+
+/// A query whose pages `DriveAccess.all` can collect.
+package protocol PagedQuery: Query {
+    /// The previous page's `next`, or `nil` for the first page.
+    var after: KeySuffix? { get set }
+}

@@ -1,0 +1,71 @@
+internal import OrderedStorage
+internal import Wire
+
+/// Ends a page at a count, a size or a number of rows read, whichever comes first.
+///
+/// A listing takes steps, each of which advances its cursor and yields at most one element. The
+/// step that spends the budget is still part of the page, so a page always makes progress.
+struct PageBudget {
+    private let view: CatalogView
+    private var elementsLeft: Int
+    private var bytesLeft: Int
+    private var rowsLeft: Int
+    /// `CatalogView.rowsRead` after the last step. Finding the start costs nothing, since every
+    /// page repeats it.
+    private var rowsRead: Int?
+    /// The size of what an API repeats for each element.
+    var extraBytesPerElement = 0
+
+    init(
+        _ count: Int, bytes: Int = CatalogLimits.pageBytes, rows: Int = CatalogLimits.rowsPerPage,
+        in view: CatalogView
+    ) {
+        self.view = view
+        (self.elementsLeft, self.bytesLeft, self.rowsLeft) = (count, bytes, rows)
+    }
+
+    var isSpent: Bool { min(self.elementsLeft, self.bytesLeft, self.rowsLeft) <= 0 }
+
+    /// Charges for a step, and appends its element if it has one.
+    mutating func step<Element: WireMessage>(adding element: Element?, to items: inout [Element]) {
+        let rowsRead = self.view.rowsRead
+        self.rowsLeft -= max(1, rowsRead - (self.rowsRead ?? rowsRead))
+        self.rowsRead = rowsRead
+        guard let element else { return }
+        self.elementsLeft -= 1
+        self.bytesLeft -= element.row.count + self.extraBytesPerElement
+        items.append(element)
+    }
+
+    /// Fills a page, taking a step for each row.
+    ///
+    /// - Parameter read: Returns the row's element, or `nil` to skip it, and the cursor after it.
+    func page<Element: WireMessage, Cursor>(
+        of rows: any OrderedCursor, _ read: (KeyValue) throws(StoreError) -> (Element?, Cursor)
+    ) throws(StoreError) -> Page<Element, Cursor> {
+        var (budget, page) = (self, Page<Element, Cursor>())
+        while let row = try rows.next() {
+            guard !budget.isSpent else { return page }
+            let (element, cursor) = try read(row)
+            budget.step(adding: element, to: &page.items)
+            page.next = cursor
+        }
+        return Page(page.items)
+    }
+
+    /// Fills a page from the rows whose keys have a prefix.
+    func page<Element: WireMessage>(
+        at prefix: [UInt8], after: [UInt8]?, _ read: (KeyValue) throws(StoreError) -> Element?
+    ) throws(StoreError) -> Page<Element, KeySuffix> {
+        try self.page(of: self.view.scan(prefix, after: after.map { prefix + $0 })) {
+            (row) throws(StoreError) in (try read(row), KeySuffix(Array(row.key[prefix.count...])))
+        }
+    }
+}
+
+extension KeyValue {
+    /// Decodes the value of a row in `CatalogFamilies.rows`.
+    func decoded<Row: WireMessage>(as type: Row.Type) throws(StoreError) -> Row {
+        try CatalogView.decode(self.value, of: CatalogFamilies.rows, self.key)
+    }
+}

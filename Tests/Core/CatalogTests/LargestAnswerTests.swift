@@ -1,0 +1,245 @@
+import Catalog
+import CatalogNames
+import ClusterClient
+import OrderedStorage
+import PeerTransport
+import Placement
+import Primitives
+import Testing
+import Wire
+
+/// Asks queries for their largest answers, and sends those as a meta node does.
+private final class LargestAnswers {
+    let rows: LargestRows
+    private(set) var asked: [any Query.Type] = []
+
+    /// A page, the element that ends it, its folder and its cursor.
+    private static let maxPageBytes = CatalogLimits.pageBytes + (256 << 10)
+
+    init() throws { self.rows = try LargestRows() }
+
+    /// - Parameter copies: How many rows each scan finds, or `nil` for the stored rows.
+    private func ask<Q: Query>(
+        _ query: Q, copies: Int?, in group: CatalogGroup? = nil
+    ) throws -> (answer: Q.Answer, sizeBytes: Int) {
+        self.asked.append(Q.self)
+        let request = QueryRequest(group: GroupID(1), freshness: .local, query: AnyQuery(query))
+            .encoded
+        #expect(request.count <= PeerLimits.headLimitBytes, "\(Q.self)")
+        let group = group ?? self.rows.world.group
+        let view =
+            copies.map { CatalogView(RepeatingReader(group.store, copies: $0)) } ?? group.view
+        let answer = try view.answer(try QueryRequest(decoding: request).query)
+        let response = PeerResponse(fitting: QueryResponse.answer(answer, applied: .zero).encoded)
+        #expect(!response.isTooLarge, "\(Q.self)")
+        guard case .answer(let received, _) = try QueryResponse(decoding: response.fittedMessage)
+        else { throw DriveWorld.Refused() }
+        return (try #require(received.found(by: Q.self), "\(Q.self)"), response.fittedMessage.count)
+    }
+
+    /// Checks a listing that has more rows than any page.
+    func page<Q: Query>(
+        _ query: Q, copies: Int? = CatalogLimits.itemPage + 1, hasMore: (Q.Answer) -> Bool
+    ) throws {
+        let (answer, sizeBytes) = try self.ask(query, copies: copies)
+        let isCut = hasMore(answer)
+        #expect(isCut && (1_000...Self.maxPageBytes).contains(sizeBytes), "\(Q.self): \(sizeBytes)")
+    }
+
+    /// Checks a list without pages, which can have at most `limit` elements.
+    func list<Q: Query>(
+        _ query: Q, limit: Int, in group: CatalogGroup? = nil, count: (Q.Answer) -> Int?
+    ) throws {
+        let found = count(try self.ask(query, copies: limit, in: group).answer)
+        #expect(found == limit, "\(Q.self)")
+    }
+
+    /// Checks that the short pages of a listing have each of the stored files once.
+    func files<Q: Query>(_ first: Q, _ read: (Q.Answer) -> (items: [Item], next: Q?)) throws {
+        var (next, pages) = (Optional(first), [[ItemNumber]]())
+        while let query = next, pages.count < 100 {
+            let (answer, sizeBytes) = try self.ask(query, copies: nil)
+            #expect(sizeBytes <= Self.maxPageBytes, "\(Q.self)")
+            let page = read(answer)
+            pages.append(page.items.map(\.number))
+            next = page.next
+        }
+        #expect(pages.count > 1 && pages.joined().sorted() == self.rows.files.sorted(), "\(Q.self)")
+    }
+
+    func askAboutFolder() throws {
+        let (drive, number) = (ada.drive, self.rows.folder)
+        let (folder, start) = (ItemPath(from: number), VersionID(rawValue: 0))
+        try self.files(ChildrenQuery(of: folder, in: drive, for: ada)) { page in
+            (
+                page.children.items,
+                page.children.next.map {
+                    ChildrenQuery(of: folder, in: drive, for: ada, after: $0.bytes)
+                }
+            )
+        }
+        try self.files(FilesQuery(in: number, of: drive, for: ada)) { page in
+            (
+                page.map(\.item),
+                page.next.map { FilesQuery(in: number, of: drive, for: ada, after: $0.bytes) }
+            )
+        }
+        try self.files(TreeQuery(below: folder, in: drive, for: ada)) { page in
+            let next = TreeQuery(below: folder, in: drive, for: ada, start: page.next)
+            return (Array(page.items), page.next.isEmpty ? nil : next)
+        }
+        try self.files(ItemChangesQuery(below: folder, since: start, in: drive, for: ada)) { page in
+            let next = ItemChangesQuery(
+                below: folder, since: start, in: drive, for: ada, start: page.next)
+            let items = page.entries.compactMap {
+                if case .item(let item) = $0 { item } else { nil }
+            }
+            return (items, page.next.isEmpty ? nil : next)
+        }
+        var search = SearchQuery(SearchTerms(), below: [number], in: drive, for: ada)
+        try self.files(search) { page in
+            search.after = page.results.next
+            return (page.results.map(\.place.item), page.results.hasMore ? search : nil)
+        }
+        let history = HistoryQuery(
+            below: number, since: Timestamp(milliseconds: 0), in: drive, for: ada)
+        try self.page(history, copies: nil) { !$0.next.isEmpty }
+    }
+
+    func askAboutDrive() throws {
+        let (drive, file) = (ada.drive, ItemPath(from: self.rows.files[0]))
+        let item = DriveItem(file.start, in: drive)
+        let wanted = Array(repeating: ContentsQuery.File(file.start), count: ContentsQuery.maxFiles)
+        try self.page(ContentsQuery(wanted, in: drive, for: ada)) { $0.files.count < wanted.count }
+        try self.page(
+            PathsQuery(ListObjects(bucket: drive), for: ada), copies: 6, hasMore: \.hasMore)
+        try self.page(TrashQuery(of: drive, for: ada), hasMore: \.hasMore)
+        try self.page(
+            FileVersionsQuery(of: file, in: drive, for: ada, includesReaders: true),
+            hasMore: \.hasMore)
+        try self.page(FileUploadsQuery(of: nil, in: drive), hasMore: \.hasMore)
+        try self.page(AuditQuery(of: drive, for: ada), hasMore: \.hasMore)
+        try self.page(GrantsQuery(on: file, in: drive, for: ada), hasMore: \.hasMore)
+        try self.page(SharesQuery(with: self.rows.team), hasMore: \.hasMore)
+        try self.page(AllDriveLinksQuery(in: drive, for: ada), hasMore: \.hasMore)
+        try self.page(NestedLinksQuery(below: item, for: ada), hasMore: \.links.hasMore)
+        try self.list(ActivityQuery(of: item, for: ada), limit: 50) { $0.count }
+        try self.list(
+            DriveLinksQuery(to: file, in: drive, for: ada), limit: CatalogLimits.linksPerItem
+        ) { $0.count }
+        let locks = LocksQuery(path("locked"), in: drive, for: ada, at: self.rows.world.group.time)
+        try self.list(locks, limit: CatalogLimits.locksPerDrive) { $0.below.count }
+    }
+
+    func askAboutBuckets() throws {
+        let (upload, now, sweep) = (
+            self.rows.upload, self.rows.world.group.time, CatalogLimits.sweepPage
+        )
+        try self.page(BucketsQuery(ListBuckets(owner: nil)), hasMore: \.rows.hasMore)
+        try self.page(ObjectsQuery(ListObjects(bucket: photos)), hasMore: \.hasMore)
+        try self.page(VersionsQuery(ListVersions(bucket: photos)), hasMore: \.hasMore)
+        try self.page(UploadsQuery(ListUploads(bucket: photos)), hasMore: \.hasMore)
+        try self.page(
+            UploadPartsQuery(upload, after: nil, limit: CatalogLimits.listPage),
+            hasMore: \.parts.hasMore)
+        try self.page(
+            ManifestPartsQuery(
+                upload.id.manifest, in: photos, from: .min, limit: CatalogLimits.partRowsPerPage),
+            hasMore: \.hasMore)
+        try self.list(RevokedLinksQuery(of: photos), limit: CatalogLimits.revokedLinksPerBucket) {
+            $0.revoked.count
+        }
+        try self.list(AbandonedUploadsQuery(untouchedSince: now, limit: sweep), limit: sweep) {
+            $0.count
+        }
+        try self.list(UnreferencedManifestsQuery(before: now, limit: sweep), limit: sweep) {
+            $0.count
+        }
+    }
+
+    func askAboutCluster() throws {
+        let (limit, system) = (CatalogLimits.chunksPerSweep, self.rows.system)
+        try self.page(UsersQuery(), hasMore: \.rows.hasMore)
+        try self.page(TeamsQuery(), hasMore: \.rows.hasMore)
+        try self.page(AccessKeysQuery(ListAccessKeys()), hasMore: \.rows.hasMore)
+        try self.list(UserSessionsQuery(of: ada), limit: CatalogLimits.sessionsPerUser) { $0.count }
+        try self.list(JobsQuery(of: ada), limit: CatalogLimits.jobsPerUser) { $0.count }
+        let deletions = ListDeletions(node: NodeID(8), after: nil, limit: limit, isDiskFull: false)
+        try self.page(DeletionsQuery(deletions), hasMore: \.chunks.hasMore)
+        let copies = ListPendingCopies(node: NodeID(9), after: nil, limit: limit)
+        try self.page(PendingCopiesQuery(copies), hasMore: \.copies.hasMore)
+        try self.page(
+            HoldingsQuery(ListHoldings(node: NodeID(1), after: nil, limit: limit)),
+            hasMore: \.hasMore)
+        try self.list(ChunkStatesQuery(Array(repeating: chunkKey(1), count: limit)), limit: limit) {
+            $0.count
+        }
+        try self.list(LinkKeysQuery(), limit: CatalogLimits.linkKeys, in: system) { $0.count }
+        // Only an operator adds nodes.
+        let known = TableVersions(layout: .none, groupTable: 0, nodes: 0)
+        try self.list(NodesQuery(), limit: 200, in: system) { $0.count }
+        try self.list(TablesQuery(known: known), limit: 200, in: system) { $0.nodes?.records.count }
+    }
+}
+
+@Suite struct LargestAnswerTests {
+    /// The queries that list nothing. They look up a fixed number of rows.
+    private static let lookups = """
+        AccessKey AccountPolicy Applied Bucket BucketSetting Cluster Configuration
+        DeduplicatedChunks Drive DriveLink EmailClaim Enrollment Favorites FileUpload GroupTable
+        Inbox Incarnation Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
+        Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
+        Vacancy Version
+        """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
+
+    @Test func `the largest answer to every query fits the transport`() throws {
+        let answers = try LargestAnswers()
+        try answers.askAboutFolder()
+        try answers.askAboutDrive()
+        try answers.askAboutBuckets()
+        try answers.askAboutCluster()
+        let covered = Set(answers.asked.map { "\($0)" } + Self.lookups)
+        #expect(QueryTable.queries.map { "\($0)" }.filter { !covered.contains($0) } == [])
+    }
+
+    @Test func `a page of hidden rows ends empty, and says where to go on`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a/b/c"), createsParents: true))
+        try world.change(world.delete(path("a/b/c")))
+        // Only with the lookups for each of them do these exceed the limit.
+        let view = CatalogView(
+            RepeatingReader(world.group.store, copies: CatalogLimits.rowsPerPage / 5))
+        let answer = try view.answer(AnyQuery(TrashQuery(of: world.drive, for: user("eve"))))
+        let page = try #require(answer.found(by: TrashQuery.self))
+        #expect(page.isEmpty && page.hasMore)
+    }
+
+    @Test func `an S3 listing of a drive skips a folder whose path is too long for a key`() throws {
+        let world = try DriveWorld()
+        let prefix = String(repeating: LargestRows.text(250) + "/", count: 4)
+        for name in ["a", LargestRows.text(250)] {
+            try world.change(world.put(path("\(prefix)\(name)/file"), createsParents: true))
+        }
+        let list = ListObjects(bucket: world.drive, prefix: Array(prefix.utf8), delimiter: [0x2f])
+        #expect(
+            try world.ask(PathsQuery(list, for: ada)).found?.commonPrefixes == [
+                Array("\(prefix)a/".utf8)
+            ])
+    }
+
+    @Test func `no command gives a file a media type of more than 255 bytes`() throws {
+        let world = try DriveWorld()
+        let (put, drive) = (world.put(path("a")), world.drive)
+        try world.change(put)
+        var plan = FileUpload.Plan(sizeBytes: 9, chunkBytes: 4)
+        plan.attributes.contentType = LargestRows.text(256)
+        let file = NewFile(size: 3, etag: tag("t"), attributes: plan.attributes)
+        let store = PutFile(file, put.content, to: path("b"), in: drive, by: ada)
+        #expect(try world.send(store) == .driveRefused(.mediaTypeTooLong))
+        let change = SetFileMetadata(
+            path("a"), in: drive, by: ada, attributes: plan.attributes, modifiedNanoseconds: nil)
+        #expect(try world.send(change) == .driveRefused(.mediaTypeTooLong))
+        let open = OpenFileUpload(plan, to: path("b"), in: drive, by: ada)
+        #expect(try world.send(open) == .driveRefused(.mediaTypeTooLong))
+    }
+}
