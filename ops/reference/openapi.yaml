@@ -86,10 +86,28 @@ paths:
   /v1/sessions/{id}:
     delete:
       summary: Revoke a session. The ID `current` signs out
+      description: Any other ID needs a session without a scope, and a recent sign-in.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
       responses:
         "204": {description: The session is revoked. All edges reject its token within a second}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/file-sessions:
+    post:
+      summary: Create a session for files only
+      description: >-
+        The new session can't manage sessions, the account or the cluster, and outlasts the request's. It needs a
+        recent sign-in.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                label: {type: string, maxLength: 256, nullable: true, description: A name in the list of sessions}
+      responses:
+        "201": {$ref: "#/components/responses/Session"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me:
     get:

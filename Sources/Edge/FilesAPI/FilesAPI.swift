@@ -121,7 +121,7 @@ package struct FilesAPI: EdgeAPI {
         return document
     }
 
-    private static func check(
+    static func check(
         _ request: FilesRequest, isFrom audience: FilesRoute.Audience
     ) async throws(Refusal) {
         let outOfScope = Refusal(

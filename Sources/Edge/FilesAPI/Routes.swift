@@ -6,6 +6,7 @@ extension FilesRoute {
         .init(.post, "sessions", for: .anyone, SessionOperations.create),
         .init(.get, "sessions", for: .users, SessionOperations.list),
         .init(.delete, "sessions/{}", setup: true, SessionOperations.revoke),
+        .init(.post, "me/file-sessions", for: .recentSignIn, SessionOperations.derive),
         .init(
             .post, "me/reauthenticate", for: .users, setup: true, SessionOperations.reauthenticate),
         .init(.get, "me", setup: true, UserOperations.me),

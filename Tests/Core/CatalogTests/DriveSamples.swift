@@ -281,6 +281,10 @@ enum DriveSamples {
             AnyCommand(
                 RevokeNestedLinks(
                     below: DriveItem(ItemNumber(rawValue: 2), in: drive), by: ada, start: [1])),
+            AnyCommand(
+                DeriveUserSession(
+                    UsersTests.token(9), from: UsersTests.token(1), of: ada,
+                    origin: RequestOrigin(address: "10.0.0.1", label: "sync"))),
             AnyCommand(RevokeUserSession(UsersTests.token(1), of: ada)),
             AnyCommand(SetPassword(UsersTests.other, of: ada)),
             AnyCommand(ChangeUser(ada, changes)),

@@ -62,7 +62,8 @@ enum RoleTable {
     private static let accounts = [
         Row("POST sessions", #"{"username": "guest"}"#, everyone, 400),
         Row("GET sessions", unscoped),
-        Row("DELETE sessions/<0123>", signedIn, 404),
+        Row("DELETE sessions/<0123>", unscoped, 404),
+        Row("POST me/file-sessions", "{}", unscoped, 201),
         Row("GET me", signedIn),
         Row("PATCH me", #"{"display_name": "Name"}"#, unscoped),
         Row("PUT me/password", #"{"password": "long enough"}"#, unscoped, 400),

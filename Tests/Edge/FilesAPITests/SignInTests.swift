@@ -66,7 +66,8 @@ import Testing
         ("POST", "access-keys"), ("POST", "me/two-factor"), ("PUT", "me/two-factor"),
         ("DELETE", "me/two-factor"), ("POST", "users"), ("PATCH", "users/ben"),
         ("POST", "users/ben/invitation"), ("DELETE", "users/ben?heir=root"),
-        ("DELETE", "teams/crew?heir=root"),
+        ("DELETE", "teams/crew?heir=root"), ("DELETE", "sessions/0123"),
+        ("POST", "me/file-sessions"),
     ]
 
     @Test func `sensitive actions need the password and the code again after ten minutes`() throws {

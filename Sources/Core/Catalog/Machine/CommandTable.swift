@@ -74,6 +74,7 @@ package enum CommandTable {
         ApproveLogin.self,
         ClaimUserSession.self,
         RevokeUserSession.self,
+        DeriveUserSession.self,
         TouchUserSession.self,
         SetTwoFactor.self,
         CreateTeam.self,

@@ -49,11 +49,7 @@ package struct CreateUserSession: Command {
             guard let used = factor.after(self.terms.proof) else { return .signInRefused }
             try entry.set(used, of: self.user)
         }
-        if existing == nil, sessions.count >= CatalogLimits.sessionsPerUser,
-            let first = sessions.min(by: { $0.expires < $1.expires })
-        {
-            try Self.delete(first, in: entry)
-        }
+        if existing == nil { try Self.evictIfFull(sessions, in: entry) }
         var session = UserSession(
             token: self.token, user: self.user, epoch: user.sessionEpoch, label: self.label,
             created: entry.now, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
@@ -73,6 +69,14 @@ package struct CreateUserSession: Command {
         subject.origin = self.terms.origin
         try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)
         return .signedIn
+    }
+
+    /// Deletes the one of a user's sessions that expires first, if they may have no more.
+    static func evictIfFull(_ sessions: [UserSession], in entry: OpenEntry) throws(StoreError) {
+        guard sessions.count >= CatalogLimits.sessionsPerUser,
+            let first = sessions.min(by: { $0.expires < $1.expires })
+        else { return }
+        try Self.delete(first, in: entry)
     }
 
     static func delete(_ session: UserSession, in entry: OpenEntry) throws(StoreError) {

@@ -8,6 +8,8 @@ import Primitives
 /// Signing in and out.
 enum SessionOperations {
     private static let passwordLimitBytes = 1_024
+    private static let noSuchSession = Refusal(
+        .notFound, code: "no-such-session", "You have no such session")
 
     static func create(_ request: FilesRequest) async throws(Refusal) {
         let document = try await request.document()
@@ -20,6 +22,18 @@ enum SessionOperations {
         signIn.code = try document.text("code", limitBytes: 64)
         signIn.scope = try self.scope(document)
         try await self.respond(signingIn: signIn, request)
+    }
+
+    /// Creates a session for files only, which a device can keep in place of the request's.
+    static func derive(_ request: FilesRequest) async throws(Refusal) {
+        let document = try await request.document()
+        try document.allow(only: ["label"])
+        guard let parent = request.signedIn?.session else { throw Self.noSuchSession }
+        let origin = RequestOrigin(
+            address: request.address, label: try self.label(document, request))
+        let session = try await request.users.derive(
+            from: parent, origin: origin, deadline: request.deadline)
+        await request.respond(.created, self.describe(session))
     }
 
     /// Confirms the password, which allows the session sensitive actions for ten minutes.
@@ -67,13 +81,7 @@ enum SessionOperations {
     ) async throws(Refusal) {
         let session = try await request.users.signIn(signIn, deadline: request.deadline)
         request.exchange.user = session.user.text
-        await request.respond(
-            .created,
-            .object([
-                Member("token", .text(session.token)), Member("id", .text(session.name.id)),
-                Member("user", .object([Member("username", .text(session.user.text))])),
-            ])
-        ) { headers in
+        await request.respond(.created, self.describe(session)) { headers in
             // A scoped session is for an app. The browser that requests it keeps its own.
             guard signIn.scope == nil else { return }
             // Prevent login CSRF. Browsers send `Origin` with cross-origin requests, and don't let
@@ -113,6 +121,13 @@ enum SessionOperations {
             ]))
     }
 
+    private static func describe(_ session: UserAuthenticator.NewSession) -> JSONValue {
+        .object([
+            Member("token", .text(session.token)), Member("id", .text(session.name.id)),
+            Member("user", .object([Member("username", .text(session.user.text))])),
+        ])
+    }
+
     private static func describe(_ scope: AccessScope?) -> JSONValue {
         guard let scope else { return .null }
         return .object([
@@ -126,19 +141,13 @@ enum SessionOperations {
     /// Revokes a session. The ID `current` stands for the request's own.
     static func revoke(_ request: FilesRequest) async throws(Refusal) {
         let user = try request.user
-        let id = request.captures[0]
+        let isOwn = request.captures[0] == "current"
+        // Otherwise a stolen device could sign out those from which the user would revoke it.
+        if !isOwn { try await FilesAPI.check(request, isFrom: .recentSignIn) }
+        let id = isOwn ? request.signedIn?.session.token.id : request.captures[0]
         let sessions = try await request.users.sessions(of: user, deadline: request.deadline)
-        let current = request.signedIn?.session.token
-        // A scoped session can revoke only itself.
-        let isOther = id != "current" && request.signedIn?.session.mayManageAccount != true
-        let session =
-            isOther
-            ? nil
-            : sessions.first {
-                id == "current" ? $0.token == current : $0.token.id == id
-            }
-        guard let session else {
-            throw Refusal(.notFound, code: "no-such-session", "You have no such session")
+        guard let session = sessions.first(where: { $0.token.id == id }) else {
+            throw Self.noSuchSession
         }
         _ = try await request.users.revoke(session.token, of: user, for: request.exchange)
         await request.respond(.noContent)

@@ -266,6 +266,21 @@ package final class UserAuthenticator: Sendable {
         return NewSession(token: token, name: session, user: user)
     }
 
+    /// Creates a session for files only, for the user of `parent`.
+    package func derive(
+        from parent: UserSession, origin: RequestOrigin, deadline: Instant
+    ) async throws(Refusal) -> NewSession {
+        let token = self.makeToken(for: parent.user)
+        let command = DeriveUserSession(
+            TokenHash(of: token), from: parent.token, of: parent.user, origin: origin)
+        do throws(ClusterError) {
+            if try await self.cluster.submit(command, deadline: deadline) == .signedIn {
+                return NewSession(token: token, name: command.token, user: parent.user)
+            }
+        } catch { throw Refusal(of: error) }
+        throw Refusal(.protocolSpecific, status: .unauthorized, "The session was revoked")
+    }
+
     func makeToken(for user: UserName) -> String {
         let random = self.environment.randomBytes(BearerToken.randomBytes)
         return BearerToken(.session, in: user.slot, random: random).text
