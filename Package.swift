@@ -451,7 +451,12 @@ let all: [Target] = [
         MetaNode Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
         SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
         """),
-    tests("Tests/Testing/WorkloadsTests", "TestSupport Workloads"),
+    tests(
+        "Tests/Testing/WorkloadsTests",
+        """
+        Catalog FileClient Formats IORuntime Primitives SimulatedRuntime Simulation SyncAgent
+        Telemetry TestSupport Workloads
+        """),
     tests("Tests/Tidy", "TestSupport", data: ["banned-terms.txt"]),
 ]
 

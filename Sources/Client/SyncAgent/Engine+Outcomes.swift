@@ -129,6 +129,8 @@ extension Engine {
 
     /// Holds an entry, and has the scanner look for the cause.
     func fail(_ id: EntryID, _ error: ItemError) {
+        // `report` ends this hold when it is the entry's turn.
+        if error == .awaitsTrash { return self.holds.hold(id, until: self.now + Self.scanInterval) }
         self.holds.fail(id, error, at: self.now)
         guard let entry = self.trees[id] else { return }
         for case let node? in [entry.local, entry.remote] { self.scanner.mark(node.place) }

@@ -133,12 +133,12 @@ extension Engine {
             case .createFolder:
                 try self.folder.createFolder(entry)
                 self.scanner.mark(entry.id, .subtree)
-            case .move(_, let place):
-                try self.folder.move(entry, to: place, isAside: false)
+            case .move(_, let place), .renameAside(let place):
+                try self.folder.move(
+                    entry, to: place, isAside: step.operation == .renameAside(to: place))
                 if entry.isFolder, self.trees.rules.dependOnFolders {
                     self.scanner.mark(entry.id, .subtree)
                 }
-            case .renameAside(let place): try self.folder.move(entry, to: place, isAside: true)
             case .delete:
                 try self.folder.delete(entry)
                 if self.trees[entry.id]?.isLeftover == true {
@@ -162,6 +162,9 @@ extension Engine {
                     let path = self.trees.path(
                         of: entry.id, on: entry.local == nil ? .remote : .local)
                 else { throw .tooDeep }
+                if step.operation == .download(keepsLocal: false), entry.local != nil {
+                    try self.folder.trashLimit.admit(entry)
+                }
                 if case .download = action { try self.reserve(for: entry, from: &freeBytes) }
                 return Work(
                     entry: entry, operation: step.operation, action: action, path: path,

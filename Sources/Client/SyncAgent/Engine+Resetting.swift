@@ -22,7 +22,7 @@ extension Engine {
         try onState { () throws(StoreError) in try SyncTrees.reset(self.store, to: position) }
     }
 
-    /// Removes the files that the server has, and moves everything else to `unsynced`. The engine
+    /// Moves the synced files to the trash, and everything else to `unsynced`. The engine
     /// must be closed afterwards.
     func revoke() throws(SyncError) {
         guard !self.trees.position.cursor.isEmpty else { return }
@@ -42,8 +42,10 @@ extension Engine {
         try onState { () throws(StoreError) in try self.trees.check() }
         try self.reset(keepsFolder: true, isRevoked: true)
         let tree = self.folder.tree
+        self.folder.trashLimit.forgetAnswers(keepsDenials: false)
+        self.folder.trashLimit.measure(freeBytes: try onFolder(tree.freeBytes))
         for (entry, path) in synced.reversed() {
-            // What can't be removed is kept with the rest.
+            // What can't be removed, or doesn't fit into the trash, is kept with the rest.
             do throws(ItemError) {
                 let status = try onItem { () throws(FileError) in try tree.status(path) }
                 guard entry.isUnchanged(status) else { continue }
@@ -54,7 +56,10 @@ extension Engine {
                 }
             } catch { continue }
         }
-        try onFolder { () throws(FileError) in try Self.setAside(in: tree) }
+        try onFolder { () throws(FileError) in
+            try self.folder.flush()
+            try Self.setAside(in: tree)
+        }
     }
 
     private static func setAside(in tree: any FolderTree) throws(FileError) {

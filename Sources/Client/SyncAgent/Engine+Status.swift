@@ -5,6 +5,9 @@ import SyncPlan
 extension Engine {
     /// Sums up a round. Only one that has planned looks at every pending entry.
     func report(_ jobs: [Job], hasPlanned: Bool, nextFullScan: Instant) -> Report {
+        let (questions, waiting) = self.folder.trashLimit.nextQuestions()
+        for id in waiting { self.holds.hold(id, until: self.now) }
+        if !questions.isEmpty { self.schedule.isOutdated = true }
         var wakeAt = hasPlanned ? nextFullScan : self.schedule.nextPlan
         var isWorking = !hasPlanned || !self.schedule.busy.isEmpty || !self.schedule.isEmpty
         if hasPlanned {
@@ -30,7 +33,8 @@ extension Engine {
             self.becomeIdle()
         }
         return Report(
-            jobs: jobs, status: self.status, wakeAt: wakeAt, hasScannedAll: self.hasScannedAll)
+            jobs: jobs, questions: questions, status: self.status, wakeAt: wakeAt,
+            hasScannedAll: self.hasScannedAll)
     }
 
     /// How soon folders that moved during a scan are scanned again.
@@ -39,6 +43,8 @@ extension Engine {
     private static let releaseDelay = Duration.seconds(5)
 
     private func becomeIdle() {
+        self.folder.trashLimit.isWaived = false
+        self.folder.trashLimit.forgetAnswers(keepsDenials: true)
         if self.status.problemCount == 0, self.status.heldDeletions == 0 {
             for id in self.trees.openIDs where self.trees[id]?.isLeftover == false {
                 self.addProblem(self.path(of: id), .waiting)

@@ -15,6 +15,8 @@ struct Round: Sendable {
 /// The output of a round. Everything that its jobs rely on has been committed.
 struct Report: Sendable {
     let jobs: [Job]
+    /// What the server must answer before the next round.
+    let questions: [TrashLimit.Question]
     let status: SyncStatus
     /// When the next round is due if nothing arrives.
     let wakeAt: Instant
@@ -26,7 +28,7 @@ struct Report: Sendable {
 
 /// The blocking part of a session: it owns the trees, and does all work that needs them.
 final class Engine {
-    private static let scanInterval = Duration.seconds(3_600)
+    static let scanInterval = Duration.seconds(3_600)
     private static let unwatchedScanInterval = Duration.seconds(30)
     /// How soon the other names of a changed file are looked for.
     private static let hardLinkScanDelay = Duration.seconds(1)
@@ -51,6 +53,9 @@ final class Engine {
     var status = SyncStatus()
     var hasScannedAll = false
     private var nextFullScan: Instant
+    private var nextExpiry = Instant(nanoseconds: 0)
+    /// Whether a formerly ignored file may have been in the folder since the last full scan.
+    private var needsFormerRules = false
     private var fullScanDuration = Duration.zero
     /// The state of the ignore file when it was last read, or `nil` if it must be read.
     private var ignoreFile: EntryStatus??
@@ -109,14 +114,20 @@ final class Engine {
             throw .outdatedState(reason: "the folder is a copy of a synced one")
         }
         self.folder.author.time = self.serverTime.time + (self.now - self.serverTime.at)
+        let requests = round.arrivals.requests
+        try onFolder { () throws(FileError) in
+            self.folder.trashLimit.measure(freeBytes: try self.folder.tree.freeBytes())
+            // This comes first, so that it doesn't cover what this round changes.
+            guard requests.decision == .confirm else { return }
+            try self.folder.former.clear()
+            self.folder.trashLimit.isWaived = true
+        }
         for result in round.arrivals.results { self.finish(result) }
         self.holdUploadsOverQuota()
         if let pull = round.pull { try self.apply(pull) }
 
-        let requests = round.arrivals.requests
         for event in round.arrivals.events { self.scanner.mark(event) }
-        if requests.decision == .confirm { self.trees.position.formerRules = nil }
-        if requests.verifies { self.holds.retryAll(at: self.now) }
+        if requests != Requests() { self.holds.retryAll(at: self.now) }
         let isPlanning = self.schedule.isPlanDue(at: self.now) || requests != Requests()
         let deletions = isPlanning ? self.dueDeletions() : []
         // Without events, a deletion may be a move into a folder that was already scanned.
@@ -126,6 +137,14 @@ final class Engine {
             self.scanner.mark(.root, .subtree)
         }
         try self.scan()
+        if requests.verifies || self.now >= self.nextExpiry {
+            self.nextExpiry = self.now + Self.scanInterval
+            self.folder.trashLimit.forgetAnswers(keepsDenials: false)
+            try onFolder { () throws(FileError) in
+                try self.folder.flush()
+                try self.folder.trash.expire()
+            }
+        }
         if isPlanning {
             self.approve(deletions, requests.decision)
             self.plan()
@@ -138,7 +157,6 @@ final class Engine {
     }
 
     func commit() throws(SyncError) {
-        self.noteRulesFromServer()
         try onFolder { () throws(FileError) in try self.folder.flush() }
         try onState { () throws(StoreError) in try self.trees.commit() }
     }
@@ -191,14 +209,13 @@ final class Engine {
 
     func scan() throws(SyncError) {
         let start = self.now
-        self.noteRulesFromServer()
         if self.scanner.willScanAll {
             try onFolder { () throws(FileError) in try self.folder.cleanUp() }
         }
         self.folder.releaseStranded()
         for place in self.folder.unscanned { self.scanner.mark(place) }
         self.folder.unscanned = []
-        try onFolder { () throws(FileError) in try self.reloadRules() }
+        let hasRules = try onFolder { () throws(FileError) in try self.reloadRules() }
         guard self.scanner.isDirty else { return }
         let isFull = self.scanner.willScanAll
         let changes = try self.scanner.scan { self.setup.inbox.isCancelled }
@@ -214,46 +231,45 @@ final class Engine {
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
         if isFull { self.hasScannedAll = true }
         let errors = self.scanner.skipped.values.flatMap { $0.values.map(\.error) }
-        if !errors.contains(.noLongerIgnored) { self.trees.position.formerRules = nil }
+        // A held file may be missing for a moment while an editor saves it.
+        self.needsFormerRules =
+            errors.contains(.noLongerIgnored) || (self.needsFormerRules && !isFull)
+            || self.scanner.skipped.values.contains { $0[[]] != nil }
+        if hasRules, !self.needsFormerRules, !self.scanner.isDirty {
+            try onFolder { () throws(FileError) in try self.folder.former.clear() }
+        }
         if !errors.contains(.setAside) { self.trees.position.wasRevoked = false }
         self.status.isWatching = self.scanner.isWatching || !self.isContinuous
     }
 
-    /// Keeps the current rules as the former ones if the agent has changed the ignore file.
-    private func noteRulesFromServer() {
-        guard self.folder.hasChangedIgnoreFile else { return }
-        self.folder.hasChangedIgnoreFile = false
-        self.trees.position.formerRules =
-            self.trees.position.formerRules ?? SyncRules(patterns: self.trees.rules.patterns)
-        self.scanner.mark(.root, .subtree)
-    }
-
     /// Reads the ignore file if it may have changed, unless an editor is in the middle of a save.
-    private func reloadRules() throws(FileError) {
+    /// Returns whether the rules are current.
+    private func reloadRules() throws(FileError) -> Bool {
         let (tree, path) = (self.folder.tree, Array(SyncRules.ignoreFile.utf8))
         let status = try tree.status(path)
         let entry = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .local)
         let isUnhashed = entry != nil && entry?.local?.content?.hash == nil
         guard self.ignoreFile != .some(status) || isUnhashed || self.scanner.willScanAll else {
-            return
+            return true
         }
         var patterns: [UInt8] = []
         let remote = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
         let isBeingSaved =
             status == nil ? remote?.localStamp != nil : tree.isOpenForWriting(path)
-        if isBeingSaved, self.ignoreFile != nil { return }
+        if isBeingSaved, self.ignoreFile != nil { return false }
         if status?.kind == .file {
             do {
                 let file = try tree.open(path, .read)
                 defer { file.close() }
                 patterns = try file.read(IgnoreRules.maxTextBytes, at: 0)
-            } catch .notFound { return }
+            } catch .notFound { return false }
         }
         self.ignoreFile = .some(status)
         let rules = SyncRules(patterns: patterns, excludedPaths: self.setup.options.excludedPaths)
-        guard rules != self.trees.rules else { return }
+        guard rules != self.trees.rules else { return true }
         self.trees.setRules(rules)
         self.scanner.mark(.root, .subtree)
+        return true
     }
 
     // MARK: Opening

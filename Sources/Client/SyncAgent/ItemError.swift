@@ -42,8 +42,14 @@ struct ItemError: Error, Equatable, Sendable {
 
     static let noLongerIgnored = ItemError(
         code: "no-longer-ignored",
-        message: "it was ignored until .holdfastignore changed on the server; "
+        message: "it was ignored until its folder or .holdfastignore changed on the server; "
             + "run holdfast sync confirm to upload it")
+    static let awaitsTrash = ItemError(
+        code: "waiting", message: "it is waiting for space in the local trash")
+    static let localTrashFull = ItemError(
+        code: "local-trash-full",
+        message: "the server no longer has this content, and the local trash is full; "
+            + "run holdfast sync confirm to move it there anyway")
 
     /// Whether the drive has no space for the file, and so none for a larger one.
     var isOverQuota: Bool { self.code == "quota-exceeded" || self.code == "trash-full" }

@@ -4,11 +4,14 @@ import SyncPlan
 
 // A program can write to a file between the last check and its replacement. So a file is never
 // overwritten or unlinked in place. It is moved to the temporary folder, under a name that lists
-// the states in which it may be discarded. In any other state it goes back to the user, also after
-// a crash.
+// the states in which it may be discarded or go to the trash. In any other state it goes back to
+// the user, also after a crash.
 extension LocalFolder {
     /// How many names a conflict copy tries. If all are taken, it stays in the temporary folder.
     private static let maxCopyNames = 1_000
+
+    /// Marks the state in which a displaced file goes to the trash.
+    private static let trashMark = "t"
 
     /// Moves a downloaded file into place.
     ///
@@ -22,7 +25,9 @@ extension LocalFolder {
         let text = try entry.local == nil ? self.path(to: place) : self.path(of: entry)
         let (path, download) = (Array(text.utf8), StatePath.download(entry.id))
         if entry.local != nil, self.tree.isOpenForWriting(path) { throw .inUse }
+        let old = entry.local == nil || keepsLocal ? [] : [try self.willDisplace(entry, at: text)]
         let (new, installed) = try onItem { () throws(FileError) in
+            try self.willChange(text)
             if self.hasExecutableBit, !content.isLink {
                 let model = self.permissionSource(for: entry, at: place)
                 if let model { try self.tree.copyPermissions(from: model.path, to: download) }
@@ -34,7 +39,6 @@ extension LocalFolder {
             if entry.local == nil {
                 try self.tree.rename(download, to: path)
             } else {
-                let old = keepsLocal ? [] : [Self.fingerprint(entry)]
                 try self.replace(path, of: entry.id, discarding: [Self.fingerprint(new)] + old)
             }
             return (new, try self.tree.status(path))
@@ -68,9 +72,24 @@ extension LocalFolder {
 
     func removeFile(_ entry: Entry, at path: [UInt8]) throws(ItemError) {
         if self.tree.isOpenForWriting(path) { throw .inUse }
-        let name = Self.displacedName(entry.id, discarding: [Self.fingerprint(entry)])
-        try onItem { () throws(FileError) in try self.tree.rename(path, to: Self.temporary(name)) }
+        let text = String(decoding: path, as: UTF8.self)
+        let name = try Self.displacedName(
+            entry.id, discarding: [self.willDisplace(entry, at: text)])
+        try onItem { () throws(FileError) in
+            try self.willChange(text)
+            try self.tree.rename(path, to: Self.temporary(name))
+        }
         self.release(name)
+    }
+
+    /// Prepares the trash for a synced file, and returns the state in which it may be removed.
+    private func willDisplace(_ entry: Entry, at path: String) throws(ItemError) -> String {
+        let state = Self.fingerprint(entry)
+        guard try self.trashLimit.admit(entry) else { return state }
+        try onItem { () throws(FileError) in
+            try self.trash.describe(LocalTrash.id(entry.id, state), entry, at: path)
+        }
+        return Self.trashMark + state
     }
 
     /// Deals with what a crash has left in the temporary folder, and removes obsolete downloads.
@@ -101,7 +120,7 @@ extension LocalFolder {
         for name in self.stranded.keys.sorted() { self.release(name) }
     }
 
-    /// Discards a displaced file, or gives it back. After an error it is `stranded`.
+    /// Discards or trashes a displaced file, or gives it back. After an error it is `stranded`.
     private func release(_ name: String) {
         let path = Self.temporary(name)
         self.stranded[name] = nil
@@ -109,11 +128,20 @@ extension LocalFolder {
         let isOpen = self.tree.isOpenForWriting(path)
         do throws(FileError) {
             guard let status = try self.tree.status(path) else { return }
-            let isKnown = name.splitBytes(separator: "_").contains {
-                $0 == Self.fingerprint(status)
+            let states = isOpen ? [] : name.splitBytes(separator: "_").map(String.init)
+            let (state, entry) = (Self.fingerprint(status), self.entry(inName: name))
+            if states.contains(state) { return try self.tree.remove(path) }
+            guard states.contains(Self.trashMark + state), let owner = Self.id(inName: name) else {
+                return try self.giveBack(path, status, of: entry)
             }
-            if isKnown, !isOpen { return try self.tree.remove(path) }
-            try self.giveBack(path, status, of: self.entry(inName: name))
+            let id = LocalTrash.id(owner, state)
+            // If a power failure has lost the record, the trees haven't been committed either.
+            if try self.trash.record(id) == nil, let entry,
+                let origin = self.trees.path(of: owner, on: .local)
+            {
+                try self.trash.describe(id, entry, at: origin)
+            }
+            try self.trash.add(id, from: path, sizeBytes: status.sizeBytes)
         } catch {
             self.stranded[name] = ItemError(
                 code: "stranded", message: "a file with your edits can't be put back: \(error)")
@@ -165,8 +193,12 @@ extension LocalFolder {
     }
 
     private func entry(inName name: String) -> Entry? {
+        Self.id(inName: name).flatMap { self.trees[$0] }
+    }
+
+    private static func id(inName name: String) -> EntryID? {
         name.splitBytes(separator: "_").dropFirst().first.flatMap { UInt64($0) }
-            .flatMap { self.trees[EntryID(rawValue: $0)] }
+            .map(EntryID.init)
     }
 
     /// Returns what identifies a state of a file across renames, which set its change time.

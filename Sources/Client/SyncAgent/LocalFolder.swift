@@ -8,6 +8,8 @@ enum StatePath {
     /// An empty file whose times are set to read the file system's clock.
     static let clock = Array("\(SyncRules.stateFolder)/clock".utf8)
     static let temporary = "\(SyncRules.stateFolder)/tmp"
+    static let trash = "\(SyncRules.stateFolder)/trash"
+    static let formerRules = Array("\(SyncRules.stateFolder)/former-rules".utf8)
 
     /// Where a file is downloaded to. A large download resumes from it.
     static func download(_ id: EntryID) -> [UInt8] {
@@ -31,7 +33,9 @@ final class LocalFolder {
     var unscanned: [Place] = []
     /// The files in the temporary folder that have edits and couldn't be put back, by their name.
     var stranded: [String: ItemError] = [:]
-    var hasChangedIgnoreFile = false
+    var former: FormerRulesFile
+    let trash: LocalTrash
+    let trashLimit: TrashLimit
     private var unflushed: [[UInt8]] = []
 
     init(_ tree: any FolderTree, _ trees: SyncTrees, _ setup: Setup) throws(FileError) {
@@ -39,6 +43,13 @@ final class LocalFolder {
         try tree.open(StatePath.clock, .openOrCreate).close()
         // The store syncs its contents, but not its own name.
         try tree.sync([Array(StatePath.store.utf8)])
+        do { try tree.makePrivate(Array(SyncRules.stateFolder.utf8)) } catch {
+            // Some file systems have no permissions.
+            setup.options.log(.notice("other users may be able to read the local trash: \(error)"))
+        }
+        self.former = try FormerRulesFile(tree)
+        self.trash = try LocalTrash(tree, setup.environment)
+        self.trashLimit = TrashLimit(self.trash, maxBytes: setup.options.maxTrashBytes)
         self.tree = tree
         self.trees = trees
         self.hasExecutableBit = [true, false].allSatisfy { bit in
@@ -51,13 +62,21 @@ final class LocalFolder {
         self.author = (trees.position.drive, setup.environment.wallClock)
     }
 
-    func didChange(_ path: [UInt8]) {
-        self.unflushed.append(path)
-        if path.elementsEqual(SyncRules.ignoreFile.utf8) { self.hasChangedIgnoreFile = true }
+    /// Keeps the current rules as former ones if the agent is about to change the ignore file.
+    func willChange(_ path: String) throws(FileError) {
+        if FoldedName.of(path).elementsEqual(SyncRules.ignoreFile.utf8) {
+            self.former.rules.add(("", "", self.trees.rules))
+            self.unscanned.append(Place(.root, path))
+        }
+        try self.former.save()
     }
+
+    func didChange(_ path: [UInt8]) { self.unflushed.append(path) }
 
     /// Makes all changes durable, so that a power failure can't make them look like the user's.
     func flush() throws(FileError) {
+        try self.former.save()
+        self.unflushed += try self.trash.moveArrivals()
         guard !self.unflushed.isEmpty else { return }
         try self.tree.sync(self.unflushed)
         self.unflushed = []
@@ -79,7 +98,9 @@ final class LocalFolder {
 
     func move(_ entry: Entry, to place: Place, isAside: Bool) throws(ItemError) {
         let (from, to) = (try self.path(of: entry), try self.path(to: place))
+        if entry.isFolder { self.former.rules.move(from, to: to, under: self.trees.rules) }
         try onItem { () throws(FileError) in
+            for path in [from, to] { try self.willChange(path) }
             try self.tree.rename(Array(from.utf8), to: Array(to.utf8))
         }
         for path in [from, to] { self.didChange(Array(path.utf8)) }

@@ -11,7 +11,7 @@ extension Scanner {
         var missing = Dictionary(zip(names, listing.known)) { first, _ in first }
         var arrivals: [(place: Place, status: EntryStatus)] = []
         let isDeepest = path.utf8.count { $0 == UInt8(ascii: "/") } >= Self.maxDepth
-        let (rules, formerRules) = (self.trees.rules, self.trees.position.formerRules)
+        let (rules, formerRules) = (self.trees.rules, self.folder.former.rules)
         for item in listing.found {
             let place = Place(folder, String(decoding: item.name, as: UTF8.self))
             let itemPath = path.isEmpty ? place.name : "\(path)/\(place.name)"
@@ -31,6 +31,8 @@ extension Scanner {
                 if entry.isFolder, self.mustDescend(into: entry.id, at: itemPath, scope) {
                     self.work.append((entry.id, .subtree))
                 }
+            } else if formerRules.ignores(itemPath, isFolder: isFolder) {
+                self.skip(item.name, in: folder, item.status, .noLongerIgnored)
             } else if !SyncRules.isValid(name: place.name) || Array(place.name.utf8) != item.name {
                 self.skip(item.name, in: folder, item.status, .invalidName)
             } else if item.status.kind == .special {
@@ -39,8 +41,6 @@ extension Scanner {
                 self.skip(item.name, in: folder, item.status, isDeepest ? .tooDeep : .excluded)
             } else if itemPath == Engine.unsynced, self.trees.position.wasRevoked {
                 self.skip(item.name, in: folder, item.status, .setAside)
-            } else if formerRules?.ignores(itemPath, isFolder: isFolder) == true {
-                self.skip(item.name, in: folder, item.status, .noLongerIgnored)
             } else {
                 arrivals.append((place, item.status))
             }
@@ -86,6 +86,12 @@ extension Scanner {
         guard let entry = entry ?? self.trees[self.trees.create(isFolder: isFolder)] else { return }
         self.update(entry, at: place, status)
         guard isFolder else { return }
+        if !self.folder.former.rules.records.isEmpty,
+            let from = self.trees.path(of: entry.id, on: .remote),
+            let to = self.trees.path(to: place, on: .local)
+        {
+            self.folder.former.rules.move(from, to: to, under: nil)
+        }
         // The watches below a moved folder stay valid, so its contents needn't be scanned.
         var isOnlyMoved = entry.local != nil && entry.isSame(as: status)
         if case .subtree = scope { isOnlyMoved = false }

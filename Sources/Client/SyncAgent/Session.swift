@@ -92,6 +92,7 @@ final class Session {
                     inbox.post { $0.results.append(result) }
                 }
             }
+            if !report.questions.isEmpty { try await self.ask(report.questions) }
             if !report.isIdle { self.lastActivity = environment.now }
             self.watchRemote(&group)
             (isFirst, rescans) = (false, try await self.publish(report))
@@ -125,6 +126,20 @@ final class Session {
         if status.state == .upToDate, !wasUpToDate { status.verified = environment.wallClock }
         inbox.publish(status)
         return false
+    }
+
+    /// Asks the server which contents the local trash may drop.
+    private func ask(_ questions: [TrashLimit.Question]) async throws(SyncError) {
+        let contents = questions.map { (file: $0.number, hash: $0.hash) }
+        let answers: [Bool]
+        do { answers = try await self.feed.folder.has(contents) } catch { throw .remote(error) }
+        try await self.engine.run { (engine) throws(SyncError) in
+            for (question, answer) in zip(questions, answers) {
+                try onFolder { () throws(FileError) in
+                    try engine.folder.trashLimit.answered(question, isOnServer: answer)
+                }
+            }
+        }
     }
 
     private func checkDigest() async throws(SyncError) -> Bool {

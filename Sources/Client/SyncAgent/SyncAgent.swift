@@ -64,7 +64,8 @@ package final class SyncAgent: Sendable {
 
     package var status: SyncStatus { self.setup.inbox.status }
 
-    /// Sends what is held: a large number of deletions, and files that are no longer ignored.
+    /// Lets through what is held: a large number of deletions, files that are no longer ignored,
+    /// and changes for which the local trash has no space.
     package func confirm() { self.setup.inbox.request { $0.decision = .confirm } }
 
     /// Downloads the files whose deletion is held again.

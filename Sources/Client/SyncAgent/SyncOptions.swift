@@ -7,6 +7,8 @@ package struct SyncOptions: Sendable {
     package var remotePath: String
     /// The relative paths that stay only on the server (selective sync).
     package var excludedPaths: [String]
+    /// The limit of the local trash, however large the disk is.
+    package var maxTrashBytes: UInt64 = 100_000_000_000
     /// Receives events, on any thread.
     package var log: @Sendable (SyncEvent) -> Void
 

@@ -92,6 +92,12 @@ package struct SyncReport: Codable, Equatable, Sendable {
         return report
     }
 
+    /// Whether anything waits for `sync confirm`.
+    package var awaitsConfirmation: Bool {
+        let codes = [ItemError.noLongerIgnored.code, ItemError.localTrashFull.code]
+        return self.heldDeletions > 0 || self.problems.contains { codes.contains($0.code) }
+    }
+
     /// The state in one line.
     package var headline: String {
         switch self.state {

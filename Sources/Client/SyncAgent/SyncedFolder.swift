@@ -1,4 +1,5 @@
 import Cryptography
+import IORuntime
 import Primitives
 
 /// The settings of a folder that this device syncs.
@@ -33,6 +34,18 @@ package struct SyncedFolder: Codable, Equatable, Sendable {
 
     /// The directory in which the agent keeps its state. Without it, the folder isn't mounted.
     package var statePath: String { self.path + "/.holdfast" }
+
+    /// Deletes the agent's state, except for the trash and the former rules if they protect any
+    /// files. Returns whether the trash does. Blocks.
+    package func removeState(_ files: any FileSystem) throws(FileError) -> Bool {
+        let trash = "\(self.path)/\(StatePath.trash)"
+        let rules = "\(self.path)/\(String(decoding: StatePath.formerRules, as: UTF8.self))"
+        let names = try files.status(trash) == nil ? [] : files.list(trash)
+        let hasTrash = names.contains { !$0.containsByte(".") }
+        let isNeeded = try files.status(rules) != nil || hasTrash
+        try files.removeTree(isNeeded ? "\(self.path)/\(StatePath.store)" : self.statePath)
+        return hasTrash
+    }
 
     /// Returns whether an absolute path is this folder or inside it.
     package func contains(_ path: String) -> Bool { Self.isPath(path, within: self.path) }

@@ -23,7 +23,7 @@ package enum ConflictName {
     }
 
     /// Inserts `label` in parentheses before the extension, shortening the name if necessary.
-    static func adding(_ label: String, to name: String, isFolder: Bool) -> String {
+    package static func adding(_ label: String, to name: String, isFolder: Bool) -> String {
         var (stem, suffix) = (name, "")
         if !isFolder, let dot = name.lastByteIndex(of: "."), dot != name.startIndex,
             name.utf8[dot...].count <= Self.maxExtensionBytes

@@ -35,6 +35,8 @@ package struct SyncRules: Equatable, Sendable {
             })
     }
 
+    var hasAnchoredPatterns: Bool { self.ignored.hasAnchoredPatterns }
+
     /// Whether moving a folder can change which of its contents are synced.
     package var dependOnFolders: Bool {
         self.ignored.hasAnchoredPatterns || !self.excludedKeys.isEmpty

@@ -21,9 +21,6 @@ package struct SyncPosition: Equatable, Sendable {
     package var digestChecked = Timestamp(milliseconds: 0)
     /// Whether access was revoked, until it is back and the unsent edits have been dealt with.
     package var wasRevoked = false
-    /// The rules before the server last changed the ignore file. Local files that they ignore
-    /// aren't uploaded until the user confirms, since another user may have made the change.
-    package var formerRules: SyncRules?
 
     package init() {}
 }
@@ -121,14 +118,13 @@ enum SyncStateFormat {
         writer.write(position.localIdentity)
         writer.write(position.digestChecked.milliseconds)
         writer.write(position.wasRevoked)
-        writer.writeOptional(position.formerRules) { $0.writeBytes($1.patterns) }
         let totals = header.totals
         for number in [totals.files, totals.folders, totals.bytes, header.nextID] {
             writer.write(number)
         }
         writer.writeBytes(header.rules.patterns)
         writer.writeArray(header.rules.excludedPaths) { $0.writeString($1) }
-        if position.writer != 0 { writer.write(position.writer) }
+        writer.write(position.writer)
         return writer.bytes
     }
 
@@ -145,9 +141,6 @@ enum SyncStateFormat {
         header.position.localIdentity = try reader.read()
         header.position.digestChecked = Timestamp(milliseconds: try reader.read())
         header.position.wasRevoked = try reader.readBool()
-        header.position.formerRules = try reader.readOptional { (reader) throws(FormatError) in
-            SyncRules(patterns: Array(try reader.readBytes()))
-        }
         header.totals.files = try reader.read()
         header.totals.folders = try reader.read()
         header.totals.bytes = try reader.read()
@@ -157,7 +150,7 @@ enum SyncStateFormat {
             excludedPaths: try reader.readArray(field: "paths", limit: bytes.count) {
                 (reader) throws(FormatError) in try reader.readString()
             })
-        if reader.remaining > 0 { header.position.writer = try reader.read() }
+        header.position.writer = try reader.read()
         return header
     }
 

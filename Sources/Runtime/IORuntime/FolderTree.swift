@@ -30,6 +30,8 @@ package protocol FolderTree: AnyObject, Sendable {
     func setExecutable(_ path: [UInt8], _ isExecutable: Bool) throws(FileError)
     /// Gives a regular file the permissions of another, including the executable bits.
     func copyPermissions(from: [UInt8], to: [UInt8]) throws(FileError)
+    /// Denies everyone but its owner access to a folder.
+    func makePrivate(_ folder: [UInt8]) throws(FileError)
     /// Returns whether any process has the file open for writing, or `false` if that is unknown.
     func isOpenForWriting(_ path: [UInt8]) -> Bool
     /// Sets an entry's times to now, and returns its new change time: the file system's clock.

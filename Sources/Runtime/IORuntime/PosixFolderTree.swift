@@ -185,6 +185,11 @@ final class PosixFolderTree: FolderTree {
         try self.changeMode(to) { _ in source.mode }
     }
 
+    func makePrivate(_ folder: [UInt8]) throws(FileError) {
+        let mode = try self.entry(folder).mode & 0o7700
+        try self.check(self.folder(folder).use { Self.result(fchmod($0, mode)) }, "chmod", folder)
+    }
+
     /// Changes a regular file's permissions. It never keeps the setuid or setgid bit.
     private func changeMode(_ path: [UInt8], _ change: (mode_t) -> mode_t) throws(FileError) {
         let result = try self.withRegularFile(path) { number in

@@ -1,8 +1,12 @@
 import Formats
 import HTTPSyntax
 import IORuntime
+import Primitives
 
 extension RemoteFolder {
+    /// How many versions without a stored hash `has` asks the server to read.
+    private static let maxHashedVersions = 3
+
     /// Stores a file of any size. It sends nothing that the replaced version has, nothing if the
     /// drive has the file, and only the rest after an interrupted call.
     ///
@@ -50,6 +54,27 @@ extension RemoteFolder {
         of file: UInt64, version: String
     ) async throws(FileClientError) -> BlockHashes {
         try await self.file(file, version).hashes()
+    }
+
+    /// Returns for each content hash whether the server confirms that the file has it: now, in the
+    /// trash, or as an old version.
+    package func has(
+        _ contents: [(file: UInt64, hash: [UInt8])]
+    ) async throws(FileClientError) -> [Bool] {
+        try await self.client.inSlots(contents) { (content) async throws(FileClientError) in
+            let (file, hash) = content
+            do throws(FileClientError) {
+                let current = try await self.get(["files", self.id(file)])
+                if current["content_hash"]?.text == Hex.encode(hash) { return true }
+                let versions = try await self.contentHashes(ofVersionsOf: file)
+                if versions.contains(where: { $0.hash == hash }) { return true }
+                for old in versions.filter({ $0.hash == nil }).prefix(Self.maxHashedVersions)
+                where try await self.hashes(of: file, version: old.version).contentHash == hash {
+                    return true
+                }
+            } catch .refused {}
+            return false
+        }
     }
 
     /// Gives `partial` the verified content and the size of a version, without syncing it.

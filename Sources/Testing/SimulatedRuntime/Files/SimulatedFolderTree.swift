@@ -86,6 +86,9 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
         } catch { return false }
     }
 
+    /// A simulated machine has only one user.
+    package func makePrivate(_ folder: [UInt8]) throws(FileError) { _ = try self.directory(folder) }
+
     package func freeBytes() throws(FileError) -> UInt64 {
         try self.begin(.metadata, "fstatvfs", [])
         return self.disk.freeBytes

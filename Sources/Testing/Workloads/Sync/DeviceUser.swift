@@ -17,7 +17,7 @@ final class DeviceUser {
         case move, swap, delete, toggleExecutable
     }
 
-    private typealias Entry = (path: [UInt8], status: EntryStatus)
+    typealias Entry = (path: [UInt8], status: EntryStatus)
 
     private static let slash = UInt8(ascii: "/")
     private static let ignoreFile = Array(".holdfastignore".utf8)
@@ -332,7 +332,7 @@ extension DeviceUser {
         return try file.read(Int(entry.status.sizeBytes), at: 0)
     }
 
-    private func edit(_ entry: Entry, in tree: SimulatedFolderTree) throws(FileError) -> Int? {
+    func edit(_ entry: Entry, in tree: SimulatedFolderTree) throws(FileError) -> Int? {
         try self.content(of: entry, in: tree).flatMap { self.checked($0, at: entry.path) }
     }
 

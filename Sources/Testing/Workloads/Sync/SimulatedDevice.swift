@@ -52,6 +52,9 @@ final class SimulatedDevice: @unchecked Sendable {
         self.clientOptions = client
         self.random = SeededGenerator(seed: simulator.generator.next())
         self.options = SyncOptions(folder: Self.folder, remotePath: remotePath)
+        if self.random.chance(0.5) {
+            self.options.maxTrashBytes = UInt64(self.random.below(50_000))
+        }
         self.options.log = { [unowned self] event in
             if case .conflict = event { self.conflictCount += 1 }
             simulator.note(self.machine.name, "agent: \(event)")
@@ -122,13 +125,28 @@ final class SimulatedDevice: @unchecked Sendable {
             self.shownStatus = self.statusText
             self.simulator.note(self.machine.name, "status: \(self.shownStatus)")
         }
-        if status.problems.contains(where: { $0.code == "no-longer-ignored" }) {
+        if status.problems.contains(where: {
+            ["no-longer-ignored", "local-trash-full"].contains($0.code)
+        }) {
             return agent.confirm()
         }
         guard status.heldDeletions > 0 else { return }
         let confirms = self.scenario.hasOneWriter || self.random.chance(0.5)
         self.simulator.note(self.machine.name, "user \(confirms ? "confirms" : "restores")")
         if confirms { agent.confirm() } else { agent.restoreDeletions() }
+    }
+
+    /// Checks that each file in the local trash has a record, and the content that was synced.
+    func checkTrash() throws(FileError) {
+        let tree = try self.machine.openFolder(Self.folder)
+        for item in try LocalTrash(tree, self.machine.environment).oldestFirst {
+            let path = Array(".holdfast/trash/\(item.id)".utf8)
+            guard let status = try tree.status(path) else { continue }
+            let synced = self.model.edit(withHash: item.record.hash.flatMap { Hex.decode($0) })
+            if try self.user.edit((path, status), in: tree) != synced {
+                self.model.fail("\(self.machine.name) has trashed an edit of \(item.record.path)")
+            }
+        }
     }
 
     var statusText: String {

@@ -14,6 +14,7 @@ import Telemetry
 /// 3. No file ever has content that nobody wrote.
 /// 4. If only one user writes, their agent never changes their folder.
 /// 5. No agent writes to an empty mount point.
+/// 6. The local trashes have only synced content, and know where it came from.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
@@ -122,6 +123,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
                 "verifying changed the drive: \(Item.difference(verified, from: items))")
         }
         self.model.check(verified)
+        for device in self.devices { try device.checkTrash() }
     }
 
     /// Waits until all agents are up to date and their folders equal the drive's. Returns all items

@@ -1,0 +1,114 @@
+import Catalog
+import FileClient
+import Formats
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import Simulation
+import SyncAgent
+import Telemetry
+import Testing
+import Workloads
+
+/// A laptop that syncs a drive in single passes, while a test changes the drive through the API.
+///
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
+final class SyncStory: @unchecked Sendable {
+    let laptop: SimulatedNode
+    var options = SyncOptions(folder: "/synced", remotePath: "ada")
+    private let ada: APIUser
+
+    static func run(_ body: @escaping @Sendable (SyncStory) async throws -> Void) throws {
+        let simulator = Simulator(seed: 1)
+        defer { simulator.discard() }
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 1
+        settings.buckets = [try #require(BucketName("ada"))]
+        let cluster = try SimulatedCluster(simulator, settings)
+        cluster.start()
+        simulator.spawn("story", on: cluster.clientMachine.environment.simulatedLoops[0]) {
+            do {
+                try #require(await cluster.awaitJoin(cluster.machines, within: .seconds(60)))
+                try await body(SyncStory(APIUser.create("ada", in: cluster)))
+            } catch { Issue.record(error) }
+        }
+        #expect(simulator.run(for: .seconds(3_600), steps: 5_000_000).ending == .finished)
+    }
+
+    private init(_ ada: APIUser) throws {
+        self.ada = ada
+        self.laptop = ada.cluster.simulator.makeNode("laptop", host: "10.0.2.1", loops: 1)
+        let root = try self.laptop.openFolder("/")
+        for path in ["synced", "synced/.holdfast"] { try root.createFolder(Array(path.utf8)) }
+    }
+
+    var tree: SimulatedFolderTree { get throws { try self.laptop.openFolder("/synced") } }
+    var trash: LocalTrash { get throws { try LocalTrash(self.tree, self.laptop.environment) } }
+
+    /// The trash as `PATH: TEXT`, oldest first.
+    var trashed: [String] {
+        get throws {
+            try self.trash.oldestFirst.map {
+                "\($0.record.path): \(try self.read(".holdfast/trash/\($0.id)"))"
+            }
+        }
+    }
+
+    /// Makes a pass in a new agent. Returns its problems as `PATH: CODE`, or `nil` if it failed.
+    @discardableResult
+    func sync(confirms: Bool = false) async -> [String]? {
+        let edge = EdgeAddress(SimulatedClient.edge(of: self.ada.cluster.machines[0]))
+        let login = FileClientOptions(edges: [edge], .session(Redacted(self.ada.token ?? "")))
+        let status = await self.ada.cluster.run(on: self.laptop, timeout: .seconds(20)) {
+            let process = self.laptop.environment
+            let client = FileClient(process, loop: process.loops[0], options: login)
+            defer { client.close() }
+            let agent = SyncAgent(
+                process, loop: process.loops[0], client: client,
+                stores: SimulatedStoreFactory(self.laptop), options: self.options)
+            if confirms { agent.confirm() }
+            return await agent.runOnce()
+        }
+        guard let status, [.upToDate, .incomplete].contains(status.state) else { return nil }
+        return status.problems.map { "\($0.path): \($0.code)" }
+    }
+
+    func put(_ path: String, _ text: String) async throws {
+        try await self.send("PUT", "content/ada/\(path)?parents=true", text)
+    }
+
+    /// Returns the API's path of an item.
+    func file(_ path: String) async throws -> String {
+        "files/"
+            + (try #require(await self.send("GET", "files?path=ada/\(path)").json?["id"]?.text))
+    }
+
+    func move(_ from: String, to: String) async throws {
+        try await self.send("PATCH", self.file(from), #"{"path": "ada/\#(to)", "parents": true}"#)
+    }
+
+    @discardableResult
+    func send(_ method: String, _ path: String, _ body: String = "") async throws
+        -> APIUser.Response
+    {
+        let sent = await self.ada.send(
+            method, "/v1/\(path)", headers: [("Content-Type", "application/json")],
+            body: Array(body.utf8), through: self.ada.cluster.machines[0])
+        let response = try #require(sent)
+        try #require(response.isSuccess, "\(response.text)")
+        return response
+    }
+
+    func write(_ path: String, _ text: String) throws {
+        let file = try self.tree.open(Array(path.utf8), .openOrCreate)
+        defer { file.close() }
+        try file.write(Array(text.utf8), at: 0)
+        try self.tree.sync([Array(path.utf8)])
+    }
+
+    func read(_ path: String) throws -> String {
+        let file = try self.tree.open(Array(path.utf8), .read)
+        defer { file.close() }
+        return String(decoding: try file.read(Int(file.sizeBytes()), at: 0), as: UTF8.self)
+    }
+}
