@@ -115,7 +115,8 @@ package struct ClientSettings: Sendable {
         return addresses
     }
 
-    private static func sources(
+    /// Returns where settings come from, after reading the settings file. Blocks.
+    package static func sources(
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
     ) throws(SettingsError) -> SettingSources {
         let withoutFile = SettingSources(options: options, variables: variables)

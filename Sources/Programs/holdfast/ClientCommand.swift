@@ -56,13 +56,14 @@ enum ClientCommand {
     ///   - adjust: Overrides the configured options.
     static func client(
         _ options: ParsedOptions, _ environment: RealEnvironment, loop: (any EventLoop)? = nil,
+        variables: [String: String] = ProgramEnvironment.variables,
         adjust: (inout FileClientOptions) -> Void = { _ in }
     ) async throws(CommandError) -> FileClient {
         let settings: ClientSettings
         do throws(SettingsError) {
             let files = environment.files
             settings = try await environment.blocking(.disk) { () throws(SettingsError) in
-                try ClientSettings(options, variables: ProgramEnvironment.variables, files: files)
+                try ClientSettings(options, variables: variables, files: files)
             }
         } catch {
             throw .settings(error)
@@ -86,11 +87,13 @@ enum ClientCommand {
     /// Creates a client like `client`, or throws a usage error without a session.
     static func signedIn(
         _ options: ParsedOptions, _ environment: RealEnvironment, for command: String,
-        loop: (any EventLoop)? = nil, adjust: (inout FileClientOptions) -> Void = { _ in }
+        loop: (any EventLoop)? = nil, variables: [String: String] = ProgramEnvironment.variables,
+        adjust: (inout FileClientOptions) -> Void = { _ in }
     ) async throws(CommandError) -> (client: FileClient, drives: DriveClient) {
         let client: FileClient
         do throws(CommandError) {
-            client = try await Self.client(options, environment, loop: loop, adjust: adjust)
+            client = try await Self.client(
+                options, environment, loop: loop, variables: variables, adjust: adjust)
         } catch .settings(.missing) {
             throw .usage("\(command) requires a session; run holdfast login URL --username NAME")
         }

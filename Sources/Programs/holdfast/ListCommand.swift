@@ -160,6 +160,12 @@ struct ObjectList {
         repeat {
             let page = try await client.objects.list(
                 path, delimiter: self.isRecursive ? nil : "/", after: token)
+            // A drive's folder is known to exist, but a prefix exists only through its keys.
+            if prefix.isEmpty, !path.isBucket, token == nil, page.next == nil, page.objects.isEmpty,
+                page.commonPrefixes.isEmpty
+            {
+                throw .noSuchObject(path)
+            }
             token = page.next
             let folders = page.commonPrefixes.map { (key: $0, line: self.line(folder: $0)) }
             let objects = page.objects.filter { $0.key != prefix }.map { object in

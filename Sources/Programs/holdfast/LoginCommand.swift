@@ -3,6 +3,7 @@ import FileClient
 import IORuntime
 import Primitives
 import Settings
+import Telemetry
 
 /// `holdfast login` and `holdfast logout`: manage the session saved on this machine.
 enum LoginCommand {
@@ -74,6 +75,13 @@ enum LoginCommand {
             if let ca { lines.append("ca = \(InitCommand.absolute(ca))") }
             try await Self.write(lines, to: file, environment)
             Terminal.write("signed in as \(session.username)\n", to: .output)
+            let client = FileClient(
+                environment, loop: environment.loops[0],
+                options: FileClientOptions(edges: edges, .session(Redacted(session.token))),
+                security: security)
+            if ClientSettings.stateDirectory(variables) != nil {
+                try await SyncRegistry(environment).renewSessions(with: client, ca: ca, options)
+            }
             return ExitStatus.success
         })
 
@@ -82,7 +90,8 @@ enum LoginCommand {
         help: """
             Usage: holdfast logout
 
-            Sign out, and delete the saved session from this machine.
+            Sign out, and delete the saved session from this machine. Synced folders have
+            their own sessions, for files only, until holdfast sync remove.
 
             """,
         parser: ClientCommand.parser(operands: 0...0, operandName: ""),
@@ -100,6 +109,11 @@ enum LoginCommand {
                     if try files.status(file) != nil { try files.remove(file) }
                 }
             } catch { throw .failed("\(error)") }
+            if ClientSettings.stateDirectory(ProgramEnvironment.variables) != nil,
+                try await !SyncRegistry(environment).folders().isEmpty
+            {
+                ErrorLine.note("synced folders stay signed in until holdfast sync remove")
+            }
             return ExitStatus.success
         })
 

@@ -6,7 +6,7 @@ enum TrashCommand {
     static let subcommand = Subcommand(
         name: "trash", summary: "list and restore old versions and deleted files",
         help: """
-            Usage: holdfast trash [PATH] [--json]
+            Usage: holdfast trash [list] [PATH] [--json]
                    holdfast trash restore PATH|ID [--name NAME]
                    holdfast trash purge PATH|ID --yes
                    holdfast trash empty --yes
@@ -27,7 +27,7 @@ enum TrashCommand {
             Connection options: holdfast help connection
 
             """,
-        verbs: ["restore", "purge", "empty"],
+        verbs: ["list", "restore", "purge", "empty"],
         parser: ClientCommand.parser(
             flags: ["yes", "json"], values: ["name"], operands: 0...2, operandName: "PATH"),
         run: { options, environment async throws(CommandError) in
@@ -81,6 +81,9 @@ enum TrashCommand {
                 guard words.count == 1 else { throw .usage("trash empty takes no PATH") }
                 self = .empty
                 option = "yes"
+            case "list":
+                self = .list(words.dropFirst().first)
+                option = "json"
             case let path:
                 guard words.count < 2 else {
                     throw .unknownCommand(words[0], of: "trash", TrashCommand.subcommand.verbs)
@@ -108,12 +111,23 @@ enum TrashCommand {
     ) async throws(FileClientError) -> Int32 {
         var path: DrivePath?
         if let text { path = DrivePath(try await drives.resolve(text).description) }
-        var isWritten = true
+        var (isWritten, isEmpty) = (true, true)
         try await drives.trash(below: path) { trashed in
+            isEmpty = isEmpty && trashed.isEmpty
             isWritten = Terminal.write(
                 isJSON ? Self.json(trashed) : Self.text(trashed), to: .output)
             return isWritten
         }
+        if isEmpty, let text {
+            do throws(FileClientError) { _ = try await drives.file(named: text) } catch {
+                guard error.isNotFound else { throw error }
+                // It may be a mistyped verb, or inside a deleted folder.
+                let file = try await drives.deleted(drives.resolve(text).description)
+                ErrorLine.note("\(text) was deleted with its folder; its ID is \(file.id)")
+                return ExitStatus.success
+            }
+        }
+        if isEmpty { ErrorLine.note("nothing\(text.map { " from \($0)" } ?? "") is in the trash") }
         return isWritten ? ExitStatus.success : ExitStatus.failure
     }
 

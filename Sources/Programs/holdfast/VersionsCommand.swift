@@ -186,6 +186,7 @@ struct VersionsCommand {
                 "no versions found in \(path). If it is a drive, run holdfast login and unset "
                     + "HOLDFAST_KEY")
         }
+        if page.versions.isEmpty, page.next == nil, !path.isBucket { throw .noSuchObject(path) }
         while true {
             guard Self.write(page.versions, isJSON: isJSON) else { return false }
             guard let place = page.next else { return true }

@@ -1,12 +1,13 @@
 """A machine on which a user runs `holdfast sync`."""
 
 import contextlib
+import json
 import os
 import shutil
 import subprocess
 
 from cli.shell import Shell
-from support.cluster import PROGRAM, wait_for
+from support.cluster import PROGRAM, Client, wait_for
 
 
 class Device(Shell):
@@ -45,6 +46,15 @@ class Device(Shell):
         if self.agent:
             self.agent.kill()
             self.agent.wait()
+
+    @property
+    def sync_session(self):
+        """The file with the folder's own session."""
+        return next(self.home.glob(".local/state/holdfast/sync/*/session.json"))
+
+    @property
+    def sync_api(self):
+        return Client(self.cluster, json.loads(self.sync_session.read_text())["token"], self.name)
 
     @property
     def log(self):

@@ -43,7 +43,7 @@ def test_the_trash_restores_the_latest_deletion_by_path_and_any_by_id(ada, notes
     new, old = ada.json("trash")
     assert [(line["path"], line["deletedBy"], line["sizeBytes"]) for line in (new, old)] == [
         (plan, ada.name, 6), (plan, ada.name, 5)]
-    assert new["id"] in ada.run("trash") and ada.run("trash", f"{ada}/other") == ""
+    assert new["id"] in ada.run("trash") and ada.run("trash", "list") == ada.run("trash", "list", notes) != ""
 
     assert ada.run("trash", "restore", plan) == f"restored {plan}\n"
     assert ada.run("cat", plan) == "second"

@@ -134,3 +134,20 @@ def test_mistyped_commands_get_suggestions(ada):
     for words, meant in [("serach x", "search"), ("upload x", "put"), ("help path", "paths"),
                          ("trash restor x", "restore"), ("sync puase x", "pause"), ("rm --recusive x", "--recursive")]:
         assert f"did you mean '{meant}'?" in ada.stderr(USAGE, *words.split())
+
+
+def test_no_command_takes_a_mistyped_word_for_an_empty_result(ada, notes):
+    ada.allow_buckets()
+    bucket = f"{ada}-box"
+    ada.run("mkdir", "--bucket", bucket)
+    commands = ["sync pause", "sync resume", "sync trash", f"ls /{bucket}/lsit", f"versions /{bucket}/lsit",
+                f"du /{bucket}/lsit"]
+    commands += [f"{command} lsit" for command in (
+        "trash", "trash list", "ls", "du", "stat", "cat", "get", "rm", "versions", "locks", "share", "link", "link --list",
+        "audit", "rewind", "search a --in", "team", "user", "key", "cache", "scrub", "backup", "slots", "layout", "node",
+        "upgrade", "log-level", "completion", "help", "export", "verify", "sync", "sync status")]
+    assert [command for command in commands if ada.attempt(*command.split()).returncode == 0] == []
+    assert "nothing is in the trash" in ada.stderr(0, "trash", "list")
+    ada.run("sync", "folder", notes, "--once")
+    ada.stderr(NOT_FOUND, "sync", "resolve", "folder/lsit", "--keep", "copy")
+    ada.stderr(NOT_FOUND, "sync", "trash", "folder/lsit")

@@ -6,6 +6,7 @@ import pty
 import re
 import select
 import shlex
+import shutil
 import signal
 import subprocess
 import time
@@ -74,6 +75,63 @@ def test_a_paused_folder_is_left_alone_until_it_is_resumed(laptop):
     assert (os.listdir(laptop.folder), remote_paths(laptop), laptop.status) == (["plan"], {"plan"}, {})
 
 
+def test_a_folder_has_its_own_session_for_files_only(ada, new_device):
+    laptop = new_device(ada)
+    laptop.login(ada.cluster.url())
+    laptop.sync()
+    assert "stay signed in" in laptop.stderr(0, "logout")
+    laptop.save({"plan": "first"})
+    laptop.run("sync", "folder", laptop.remote.split("/")[1], "--once")
+    assert ada.run("cat", f"{laptop.remote}/plan") == "first"
+    assert laptop.sync_session.parent.stat().st_mode & 0o077 == 0
+
+    sessions = {session["label"]: session["id"] for session in ada.api.send("GET", "sessions")["sessions"]}
+    assert sessions.keys() == {"command line", f"sync of {laptop.folder}"}
+    for request in ("GET sessions", f"DELETE sessions/{sessions['command line']}", "POST me/file-sessions",
+                    "POST access-keys", "PUT me/password", "GET cluster"):
+        laptop.sync_api.send(*request.split(), status=403)
+    # A session that has a scope is used as it is.
+    ada.run("sync", "copy", laptop.remote, "--once", HOLDFAST_TOKEN=laptop.sync_api.token)
+    laptop.run("sync", "remove", "folder")
+    assert len(ada.api.send("GET", "sessions")["sessions"]) == 1
+
+
+def test_the_local_trash_is_private_and_can_be_listed_restored_and_emptied(laptop):
+    laptop.save({"notes/thesis": "years", "plan": "first", "junk": ""})
+    os.utime(laptop / "notes/thesis", (1e9, 1e9))
+    laptop.sync()
+    laptop.run("rm", "-r", f"{laptop.remote}/notes", f"{laptop.remote}/junk")
+    laptop.put(f"{laptop.remote}/plan", "second")
+    laptop.sync()
+    assert (laptop / ".holdfast").stat().st_mode & 0o077 == 0
+    assert "trash stays" in laptop.stderr(0, "sync", "remove", "folder")
+    laptop.start()
+    ids = {os.path.relpath(line["path"], laptop.folder): line["id"] for line in laptop.json("sync", "trash")}
+    assert ids.keys() == {"notes/thesis", "plan", "junk"}
+    for word in "folder/notes", ids["plan"]:
+        laptop.run("sync", "trash", "restore", word)
+        laptop.stderr(NOT_FOUND, "sync", "trash", "restore", word)
+    laptop.sync()
+    assert laptop.files == {"notes/thesis": "years", "plan": "second", f"plan (restored {ids['plan']})": "first"}
+    assert remote_paths(laptop) == laptop.files.keys()
+    laptop.stderr(USAGE, "sync", "trash", "empty")
+    assert "junk" in laptop.run("sync", "trash", "list", "folder")
+    laptop.run("sync", "trash", "empty", "--yes")
+    assert "empty" in laptop.stderr(0, "sync", "trash")
+
+
+def test_renaming_its_folder_elsewhere_does_not_upload_an_ignored_file(laptop):
+    laptop.save({".holdfastignore": "config/secrets.env\n", "config/secrets.env": "mine"})
+    laptop.start().run("mv", f"{laptop.remote}/config", f"{laptop.remote}/open")
+    assert "sync confirm" in laptop.sync(status=FAILED)
+    laptop.kill()
+    shutil.rmtree(laptop / ".holdfast/state")
+    assert "sync confirm" in laptop.sync(status=FAILED)
+    assert remote_paths(laptop) == {".holdfastignore"}
+    laptop.run("sync", "confirm")
+    assert "open/secrets.env" in remote_paths(laptop)
+
+
 def test_mistaken_arguments_change_nothing(laptop):
     laptop.stderr(NOT_FOUND, "sync", "folder", "/no-such-drive")
     laptop.stderr(FAILED, "sync", "folder", "/no-such-drive", "--once")
@@ -139,8 +197,10 @@ def test_an_agent_without_enough_watches_says_so_and_scans(laptop):
 @pytest.mark.long
 def test_an_agent_continues_after_the_user_signs_in_again(ada, new_device):
     laptop = new_device(ada)
-    laptop.start().api.send("DELETE", "sessions/current", status=204)
-    ada.cluster.wait_at_every_edge("the session is revoked", lambda url: ada.attempt("ls", "--edges", url).returncode)
+    laptop.start().sync_api.send("DELETE", "sessions/current", status=204)
+    ada.cluster.wait_at_every_edge("the session is revoked", lambda url: ada.attempt(
+        "ls", "--edges", url, HOLDFAST_TOKEN=laptop.sync_api.token).returncode)
+    assert "holdfast login" in laptop.sync(status=FAILED)
     laptop.save({"plan": "first"})
     assert "holdfast login" in laptop.wait_for_status(state="error")["error"]
     laptop.login(laptop.cluster.url())

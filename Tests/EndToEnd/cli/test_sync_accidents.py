@@ -83,6 +83,8 @@ def test_signing_in_as_another_user_changes_nothing(laptop, new_shell):
     laptop.save({"plan": "first"})
     laptop.sync()
     shutil.copy(new_shell("other").session_file, laptop.session_file)
+    laptop.sync()
+    laptop.sync_session.unlink()
     assert f"synced as {laptop.name}" in laptop.sync(status=FAILED)
     assert laptop.files == {"plan": "first"}
 

@@ -99,6 +99,17 @@ package struct DriveClient: Sendable {
         return file
     }
 
+    /// Creates a session for files only. Returns its token, or `nil` if this session has a scope.
+    package func createFileSession(label: String) async throws(FileClientError) -> String? {
+        let subject = "creating a session"
+        do throws(FileClientError) {
+            let response = try await self.send(
+                .post, ["me", "file-sessions"], ["label": .text(label)], about: subject)
+            if let token = JSONValue(response.body)?["token"]?.text { return token }
+        } catch .refused(let refusal, _) where refusal.code == "forbidden" { return nil }
+        throw .malformedResponse(subject: subject)
+    }
+
     /// Signs out. Every edge rejects the session within a second.
     package func signOut() async throws(FileClientError) {
         do throws(FileClientError) {

@@ -50,16 +50,38 @@ extension SyncCommand {
             throw .alreadySyncing(folder)
         }
         folder = try self.applyingSettings(to: folder)
-        if remote != nil {
-            let environment = self.registry.environment
-            let client = try await Self.client(
-                for: folder, self.options, environment, environment.loops[0])
-            defer { client.close() }
-            folder.edges = client.options.edges.map(\.description)
-            if known == nil { try await self.create(folder, besides: folders, client) }
+        let hasSession = known == nil ? false : try await self.registry.session(of: folder) != nil
+        if remote != nil || !hasSession, let login = try await self.login(isOptional: hasSession) {
+            defer { login.client.close() }
+            if known == nil { try await self.create(folder, besides: folders, login.client) }
+            // A session is never sent to a server other than the one that issued it.
+            if !hasSession || !folder.isServed(by: login.client) {
+                guard remote != nil || folder.isServed(by: login.client) else { return folder }
+                try await self.registry.createSession(for: folder, with: login.client, ca: login.ca)
+            }
+            folder.edges = login.client.options.edges.map(\.description)
         }
         if folder != known { try await self.save(folder) }
         return folder
+    }
+
+    /// Returns a client with the session of `holdfast login`, and its file of CA certificates.
+    private func login(
+        isOptional: Bool
+    ) async throws(CommandError) -> (client: FileClient, ca: String?)? {
+        let (options, environment) = (self.options, self.registry.environment)
+        let client: FileClient
+        do throws(CommandError) {
+            client = try await ClientCommand.signedIn(options, environment, for: "sync").client
+        } catch .usage where isOptional { return nil }
+        do throws(SettingsError) {
+            let ca = try await environment.blocking(.disk) { () throws(SettingsError) in
+                try ClientSettings.sources(
+                    options, variables: ProgramEnvironment.variables, files: environment.files
+                ).find("ca")?.value
+            }
+            return (client, ca)
+        } catch { throw .settings(error) }
     }
 
     /// Keeps `sync puase photos` from creating and syncing a folder called `puase`.
@@ -78,8 +100,12 @@ extension SyncCommand {
     private func remotePath(of known: SyncedFolder?) async throws(CommandError) -> String? {
         guard let text = self.operands.dropFirst().first else { return nil }
         if let saved = known?.remotePath, text.withoutTrailingSlash == saved { return saved }
-        let (client, _) = try await ClientCommand.signedIn(
-            self.options, self.registry.environment, for: "sync")
+        let client =
+            if let known { try await self.registry.client(for: known, self.options) } else {
+                try await ClientCommand.signedIn(
+                    self.options, self.registry.environment, for: "sync"
+                ).client
+            }
         defer { client.close() }
         if text.splitBytes(separator: "/").first?.containsByte("(") == true {
             // It may start with the name of a mount, such as "Plans (ada)".
@@ -152,19 +178,5 @@ extension SyncCommand {
     func save(_ folder: SyncedFolder) async throws(CommandError) -> Bool {
         try await self.registry.save(folder)
         return try await SyncControl(folder, self.registry).send(.reload) != nil
-    }
-
-    /// Returns a client of the signed-in user, with the folder's bandwidth limits.
-    static func client(
-        for folder: SyncedFolder, _ options: ParsedOptions, _ environment: RealEnvironment,
-        _ loop: any EventLoop
-    ) async throws(CommandError) -> FileClient {
-        try await ClientCommand.signedIn(options, environment, for: "sync", loop: loop) {
-            $0.maxUploadBytesPerSecond = folder.maxUploadBytesPerSecond
-            $0.maxDownloadBytesPerSecond = folder.maxDownloadBytesPerSecond
-            // The status shows connection errors.
-            $0.onRetry = { _ in }
-            $0.onWait = { _ in }
-        }.client
     }
 }

@@ -27,7 +27,8 @@ struct SyncCommand {
               set                change SETTINGS: --exclude PATH, --include PATH,
                                  --upload-limit RATE, --download-limit RATE
               pause, resume      suspend or continue syncing
-              confirm, restore   send held deletions to the server, or undo them
+              confirm, restore   let held changes through, or undo held deletions
+              trash              list or restore what sync has deleted or replaced here
               resolve PATH --keep current|copy
                                  resolve the conflicts of a file, or all in a folder
               remove             stop syncing FOLDER, and keep the files on both sides
@@ -37,7 +38,7 @@ struct SyncCommand {
             """,
         verbs: Verb.allCases.map(\.rawValue),
         parser: ClientCommand.parser(
-            flags: ["once", "quiet", "json"], values: ["keep"],
+            flags: ["once", "quiet", "json", "yes"], values: ["keep"],
             lists: ["exclude", "include"], operands: 1...3, operandName: "FOLDER or COMMAND"),
         loopCount: { _ in 2 },
         run: { options, environment async throws(CommandError) in
@@ -63,6 +64,12 @@ struct SyncCommand {
         Deleting more than 1,000 items, or more than half of the folder, is held until
         you run sync confirm or sync restore.
 
+        What sync deletes or replaces on this device is kept for 7 days:
+
+          sync trash [list] [PATH] [--json]  list time (UTC), size, ID and path
+          sync trash restore PATH|ID         put files back, without overwriting any
+          sync trash empty [PATH] --yes      delete them permanently
+
         sync status --json prints one line per folder: {"folder", "remote", "state",
         "verified", "files", "sizeBytes", "pendingItems", "pendingBytes", "transfers",
         "problems", "conflicts", "heldDeletions", …}. The state is up-to-date, scanning,
@@ -71,7 +78,7 @@ struct SyncCommand {
         """
 
     private enum Verb: String, CaseIterable {
-        case install, status, list, set, pause, resume, confirm, restore, resolve, remove
+        case install, status, list, set, pause, resume, confirm, restore, trash, resolve, remove
     }
 
     static let verbList = Verb.allCases.map(\.rawValue).joined(separator: ", ")
@@ -83,26 +90,34 @@ struct SyncCommand {
     /// The operands after the verb.
     let operands: [String]
     private let verb: Verb?
+    /// The second verb of `sync trash`.
+    private let action: String?
 
     private init(_ options: ParsedOptions, _ environment: RealEnvironment) throws(CommandError) {
         self.options = options
         self.registry = try SyncRegistry(environment)
         self.verb = Verb(rawValue: options.operands[0])
-        self.operands = Array(options.operands.dropFirst(self.verb == nil ? 0 : 1))
+        let words = options.operands.dropFirst(self.verb == nil ? 0 : 1)
+        self.action = (self.verb == .trash ? ["list", "restore", "empty"] : []).first {
+            $0 == words.first
+        }
+        self.operands = Array(words.dropFirst(self.action == nil ? 0 : 1))
 
         let (allowed, counts): ([String], ClosedRange<Int>) =
             switch self.verb {
             case nil: (Self.settingNames + ["once", "quiet"], 1...2)
             case .install: (Self.settingNames, 1...2)
             case .set: (Self.settingNames, 0...1)
-            case .status, .list: (["json"], 0...1)
+            case .trash where self.action == "restore": ([], 1...1)
+            case .trash where self.action == "empty": (["yes"], 0...1)
+            case .status, .list, .trash: (["json"], 0...1)
             case .pause, .resume: ([], 0...1)
             case .confirm, .restore: (["quiet"], 0...1)
             case .resolve: (["keep"], 1...1)
             case .remove: ([], 1...1)
             }
         let form = "sync \(self.verb?.rawValue ?? "FOLDER")"
-        for name in Self.settingNames + ["once", "quiet", "json", "keep"]
+        for name in Self.settingNames + ["once", "quiet", "json", "keep", "yes"]
         where options.isGiven(name) && !allowed.contains(name) {
             throw .usage("option '--\(name)' cannot be used with \(form)")
         }
@@ -134,7 +149,9 @@ struct SyncCommand {
             }
             try await self.save(self.applyingSettings(to: try await self.selectedFolder()))
         case .pause, .resume:
-            for var folder in try await self.selectedFolders() {
+            let folders = try await self.selectedFolders()
+            guard !folders.isEmpty else { throw .usage(Self.noFolders) }
+            for var folder in folders {
                 folder.isPaused = self.verb == .pause
                 let isRunning = try await self.save(folder)
                 let word = folder.isPaused ? "paused" : "resumed"
@@ -145,6 +162,7 @@ struct SyncCommand {
             }
         case .confirm: return try await self.pass(.confirm, try await self.holdingFolder())
         case .restore: return try await self.pass(.restore, try await self.holdingFolder())
+        case .trash: return try await self.runTrash(self.action ?? "list")
         case .resolve: return try await self.resolve()
         case .remove: try await self.remove()
         }
@@ -202,11 +220,11 @@ struct SyncCommand {
         }
     }
 
-    /// Returns the selected folder, or among several the only one with held deletions.
+    /// Returns the selected folder, or among several the only one with held changes.
     private func holdingFolder() async throws(CommandError) -> SyncedFolder {
         var holding: [SyncedFolder] = []
         for folder in try await self.selectedFolders()
-        where try await self.report(of: folder).heldDeletions > 0 {
+        where try await self.report(of: folder).awaitsConfirmation {
             holding.append(folder)
         }
         return holding.count == 1 ? holding[0] : try await self.selectedFolder()
@@ -221,7 +239,13 @@ struct SyncCommand {
         let copies = try await self.registry.withFiles { files throws(FileError) in
             try ConflictCopy.all(at: path, in: folder, files)
         }
-        if copies.isEmpty { ErrorLine.note("no conflicts in \(path)") }
+        if copies.isEmpty {
+            let kind = try await self.registry.withFiles { files throws(FileError) in
+                try files.kind(path)
+            }
+            guard kind != nil else { throw .transfer(.noSuchFile(path: path)) }
+            ErrorLine.note("no conflicts in \(path)")
+        }
         let byOriginal = Dictionary(grouping: copies, by: \.original)
         var status = ExitStatus.success
         for copy in copies {
@@ -249,9 +273,13 @@ struct SyncCommand {
         // The process has closed the agent's state by the time it responds.
         try await self.registry.removeSettings(of: folder)
         _ = try await SyncControl(folder, self.registry).send(.reload)
-        try await self.registry.withFiles { [registry] files throws(FileError) in
-            try files.removeTree(folder.statePath)
+        await self.registry.signOut(folder, self.options)
+        let hasTrash = try await self.registry.withFiles { [registry] files throws(FileError) in
             try files.removeTree(registry.directory(of: folder))
+            return try folder.removeState(files)
+        }
+        if hasTrash {
+            ErrorLine.note("the local trash stays in \(folder.statePath); you may delete it")
         }
         OutputLine.write("stopped syncing \(TransferText.printable(folder.path)); files are kept")
     }

@@ -99,12 +99,7 @@ final class SyncProcess: Sendable {
         guard !folder.isPaused else { return self.pass == nil ? () : listener.close() }
 
         let loop = self.environment.loops[1]
-        let client = try await SyncCommand.client(for: folder, self.options, self.environment, loop)
-        guard client.options.edges.contains(where: { folder.edges.contains("\($0)") }) else {
-            throw .failed(
-                "\(folder.path) is synced with another server, \(folder.edges.first ?? ""); if its "
-                    + "address has changed, run holdfast sync \(folder.path) \(folder.remotePath)")
-        }
+        let client = try await self.registry.client(for: folder, self.options, loop: loop)
         let agent = SyncAgent(
             self.environment, loop: loop, client: client, stores: RocksStoreFactory(),
             options: SyncOptions(
@@ -138,37 +133,15 @@ final class SyncProcess: Sendable {
         }
     }
 
-    /// Updates the display, and restarts an agent whose session has expired once the user has
-    /// signed in again.
+    /// Updates the display.
     private func monitor() async {
-        var session = await self.sessionFileStatus()
         while !Task.isCancelled {
             // There is no agent for a moment while it is started.
             if case let report = self.report, report.state != .notRunning {
                 self.display.show(report)
             }
-            if self.state.withLock({ $0.agent })?.status.state
-                == .stopped(.remote(.sessionExpired)),
-                let current = await self.sessionFileStatus(), current != session
-            {
-                session = current
-                do throws(CommandError) { _ = try await self.control.send(.reload) } catch {
-                    self.display.log(.notice(error.description))
-                }
-            }
             do { try await self.environment.loops[0].sleep(for: self.display.interval) } catch {}
         }
-    }
-
-    private func sessionFileStatus() async -> FileStatus? {
-        guard let path = ClientSettings.sessionFile(ProgramEnvironment.variables) else {
-            return nil
-        }
-        do throws(CommandError) {
-            return try await self.registry.withFiles { files throws(FileError) in
-                try files.status(path)
-            }
-        } catch { return nil }
     }
 
     private func closeOnSignal(_ listener: any Listener) async throws(CommandError) -> SignalStream

@@ -7,7 +7,7 @@ import SyncAgent
 /// The list of synced folders, in `$XDG_STATE_HOME/holdfast/sync`.
 ///
 /// It is outside the folders, so that an unmounted one is still known. Each has a directory with
-/// its settings, its last report, and the lock and control socket of the process that syncs it.
+/// its settings, session and last report, and the lock and control socket of its process.
 struct SyncRegistry: Sendable {
     let environment: RealEnvironment
     let root: String
@@ -109,7 +109,7 @@ struct SyncRegistry: Sendable {
         } catch { throw .failed("\(error)") }
     }
 
-    private func read<Value: Decodable>(
+    func read<Value: Decodable>(
         _ type: Value.Type, _ path: String
     ) async throws(CommandError) -> Value? {
         let bytes = try await self.withFiles { files throws(FileError) in
