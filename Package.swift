@@ -65,7 +65,7 @@ let all: [Target] = [
     system("CNghttp2", apt: "libnghttp2-dev"),
     system("CZlib", apt: "zlib1g-dev"),
     system("CUTF8Proc", apt: "libutf8proc-dev"),
-    shim("CLinux"),
+    shim("CLinux", "COpenSSL", links: ["crypto"]),
     shim("CChecksum"),
     shim("CHooks"),
     shim("CSimulation", "CHooks COpenSSLShim"),
@@ -325,7 +325,7 @@ let all: [Target] = [
         """
         CNghttp2 Cryptography HTTPSyntax HTTPTransport IORuntime Primitives Signing SimulatedRuntime
         """),
-    tests("Tests/Runtime/IORuntimeTests", "IORuntime Primitives"),
+    tests("Tests/Runtime/IORuntimeTests", "CLinux IORuntime Primitives"),
     tests(
         "Tests/Runtime/PeerTransportTests",
         "Cryptography IORuntime PeerTransport Primitives SimulatedRuntime Telemetry Wire"),

@@ -51,34 +51,45 @@ public struct Partition: RawRepresentable, Hashable, Comparable, Sendable, Custo
     public var description: String { "\(self.rawValue)" }
 }
 
-/// The name of a chunk. It is never reused, because group 0 issues each incarnation once and the
-/// counter only increases.
+/// The name of a chunk, from which its key derives. It is unique because it is random: a counter
+/// would repeat after a machine is restored from a snapshot.
 public struct ChunkName: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// The incarnation of the edge that named the chunk.
-    public let incarnation: UInt64
-    /// A sequence number within the incarnation, starting at 0.
-    public let counter: UInt64
+    public static let randomBytes = 9
 
-    public init(incarnation: UInt64, counter: UInt64) {
-        self.incarnation = incarnation
-        self.counter = counter
+    /// 40 bits of milliseconds, then 24 random bits. The time only keeps new rows close together in
+    /// indexes, and may be wrong.
+    public let high: UInt64
+    /// 16 zero bits, which are reserved for erasure coding, then 48 random bits.
+    public let low: UInt64
+
+    public init(high: UInt64, low: UInt64) {
+        self.high = high
+        self.low = low
     }
 
-    /// Returns the chunk's partition: the top bits of a fixed hash of its name.
+    /// Creates a new name from `randomBytes` fresh random bytes.
+    public init(time: Timestamp, random: [UInt8]) {
+        invariant(random.count == Self.randomBytes, "a chunk name has 72 random bits")
+        let time = UInt64(truncatingIfNeeded: time.milliseconds)
+        self.high = random[..<3].reduce(time) { $0 << 8 | UInt64($1) }
+        self.low = random[3...].reduce(0) { $0 << 8 | UInt64($1) }
+    }
+
+    /// Returns the chunk's partition: the top bits of a fixed hash of its unreserved bits.
     ///
     /// - Parameter partitionBits: The base-2 logarithm of the number of partitions, from 1 to 20.
     public func partition(partitionBits: Int = 16) -> Partition {
         let mixed = StableHash.mix(
-            StableHash.mix(self.incarnation) &+ self.counter &* 0x9e37_79b9_7f4a_7c15)
+            StableHash.mix(self.high) &+ (self.low & 0xffff_ffff_ffff) &* 0x9e37_79b9_7f4a_7c15)
         return Partition(UInt32(mixed >> (64 - UInt64(partitionBits))))
     }
 
     public static func < (a: Self, b: Self) -> Bool {
-        (a.incarnation, a.counter) < (b.incarnation, b.counter)
+        (a.high, a.low) < (b.high, b.low)
     }
 
     public var description: String {
-        "\(String(self.incarnation, radix: 16))-\(String(self.counter, radix: 16))"
+        "\(String(self.high, radix: 16))-\(String(self.low, radix: 16))"
     }
 }
 

@@ -9,7 +9,6 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/pidfd.h>
-#include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -147,18 +146,6 @@ int holdfast_reap(int process, bool *was_signalled, int *status) {
     *was_signalled = found.si_code != CLD_EXITED;
     *status = found.si_status;
     return 1;
-}
-
-int holdfast_random(void *bytes, size_t count) {
-    unsigned char *next = bytes;
-    while (count > 0) {
-        ssize_t got = getrandom(next, count, 0);
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return -errno;
-        next += got;
-        count -= (size_t)got;
-    }
-    return 0;
 }
 
 uint64_t holdfast_monotonic_time(void) {

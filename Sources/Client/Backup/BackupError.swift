@@ -10,6 +10,7 @@ package enum BackupError: Error, Equatable, Sendable {
     /// Something in the repository is absent, fails authentication or cannot be decoded.
     case damaged(String)
     case noRepository(location: String)
+    case unknownFormat(location: String)
     /// The location has the repositories of several clusters that the master keys open.
     case severalRepositories(location: String, clusters: [String])
     /// The repository opens only with one of these master keys.
@@ -47,6 +48,9 @@ extension BackupError: CustomStringConvertible {
         case .notFound(let path): "\(path) does not exist"
         case .damaged(let what): "the repository is damaged: \(what)"
         case .noRepository(let location): "there are no backups in \(location)"
+        case .unknownFormat(let location):
+            "the backups in \(location) have a format that this release can't read; use the "
+                + "release that wrote them, or another location"
         case .severalRepositories(let location, let clusters):
             "\(location) has backups of several clusters; append one of these to it: "
                 + clusters.map { "/" + $0 }.joined(separator: ", ")

@@ -104,7 +104,7 @@ package struct BackupVerification: Sendable {
                 let (name, id) = try BackupRows.manifest(ofKey: row.key)
                 guard group.slots.contains(where: { $0.contains(name.slot) }) else { continue }
                 let key = self.buckets[name].flatMap {
-                    id.rawValue > $0.version.position ? $0.key : nil
+                    id.version > $0.version ? $0.key : nil
                 }
                 for chunk in try ManifestRow(decoding: row.value).chunks
                 where self.chunks.insert(chunk.name).inserted {
@@ -127,7 +127,7 @@ package struct BackupVerification: Sendable {
         _ reference: Reference, in reader: BackupReader
     ) async throws(BackupError) {
         let name = reference.chunk.name
-        let chunk = try await reader.chunk(name)
+        let chunk = try await reader.chunk(name, checksum: reference.chunk.checksum)
         guard let key = reference.key else { return }
         let isAuthentic = await reader.blobs.repository.environment.blocking(.compute) {
             guard let layout = SealedLayout(plainBytes: Int(reference.chunk.plainLength)),

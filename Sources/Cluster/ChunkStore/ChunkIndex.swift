@@ -255,8 +255,8 @@ extension ChunkIndex {
 
     private static func key(_ name: ChunkName) -> [UInt8] {
         var writer = ByteWriter(capacity: 16)
-        writer.writeBigEndian(name.incarnation)
-        writer.writeBigEndian(name.counter)
+        writer.writeBigEndian(name.high)
+        writer.writeBigEndian(name.low)
         return writer.bytes
     }
 
@@ -277,7 +277,7 @@ extension ChunkIndex {
     private static func name(_ key: [UInt8]) throws(StoreError) -> ChunkName {
         try Self.reading("name", key, version: nil) { reader throws(FormatError) in
             ChunkName(
-                incarnation: try reader.readBigEndian(), counter: try reader.readBigEndian())
+                high: try reader.readBigEndian(), low: try reader.readBigEndian())
         }
     }
 
@@ -309,7 +309,7 @@ extension ChunkIndex {
         }
         return try Self.reading("remains", key, version: nil) { reader throws(FormatError) in
             let name = ChunkName(
-                incarnation: try reader.readBigEndian(), counter: try reader.readBigEndian())
+                high: try reader.readBigEndian(), low: try reader.readBigEndian())
             let position = Position(
                 segment: try reader.readBigEndian(), offset: try reader.readBigEndian())
             guard position.offset < ByteReader.counterLimit else {

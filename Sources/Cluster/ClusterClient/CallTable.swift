@@ -29,7 +29,7 @@ package enum CallTable {
                     MetaCallKind.probe, MetaCallKind.forward, StoreCallKind.status,
                     NodeCallKind.report,
                 ],
-                commands: [AllocateIncarnation.self, SetNodeAddress.self, SetNodeVersion.self],
+                commands: [SetNodeAddress.self, SetNodeVersion.self],
                 queries: [TablesQuery.self]),
 
             // Users' data, and its keys.

@@ -82,29 +82,26 @@ extension ClusterClient {
         in group: GroupID, deadline: Instant
     ) async throws(ClusterError) -> CommandIdentity {
         while true {
-            guard let incarnation = self.incarnation else {
-                throw .unavailable("this node has no incarnation yet")
-            }
-            let session = SessionID(incarnation)
+            guard self.isStarted else { throw .unavailable("this node is still starting") }
+            let nonce = self.environment.randomNumber()
             switch self.state.withLock({
-                $0.windows[group, default: CommandWindow()].begin(in: session)
+                $0.windows[group, default: CommandWindow()].begin(nonce: nonce)
             }) {
             case .command(let identity): return identity
             case .mustWait: try await self.backOff(from: group, before: deadline)
-            case .mustOpen: try await self.openSession(session, in: group, deadline: deadline)
+            case .mustOpen: try await self.openSession(in: group, deadline: deadline)
             }
         }
     }
 
-    private func openSession(
-        _ session: SessionID, in group: GroupID, deadline: Instant
-    ) async throws(ClusterError) {
+    private func openSession(in group: GroupID, deadline: Instant) async throws(ClusterError) {
+        let session = SessionID(self.environment.randomNumber())
         defer { self.state.withLock { $0.windows[group]?.openingFailed() } }
         let command = CatalogCommand(OpenSession(session))
         let decision = try await self.decide(command, in: group, deadline: deadline)
         switch decision.result.read(as: OpenSession.Outcome.self) {
         case .sessionOpened(let first):
-            self.state.withLock { $0.windows[group]?.opened(firstSequence: first) }
+            self.state.withLock { $0.windows[group]?.opened(session, firstSequence: first) }
         case nil: throw .unavailable("group \(group) did not open a session: \(decision.result)")
         }
     }

@@ -17,8 +17,7 @@ import Telemetry
 /// A process's client for the cluster's groups and stores. It finds leaders, retries until a
 /// deadline, and caches the layout, the group table and which nodes are reachable.
 ///
-/// Each process has one. Its incarnation, assigned by group 0, makes its chunk names and sessions
-/// unique.
+/// Each process has one.
 ///
 /// Calls to a group throw a `ClusterError` if no leader responds before the deadline, the disk is
 /// full, or the response is malformed. After `.outcomeUnknown`, the command may have been applied.
@@ -38,8 +37,7 @@ package final class ClusterClient: Sendable {
     struct State: Sendable {
         var routes: GroupRoutes
         var breaker = CircuitBreaker()
-        var incarnation: UInt64?
-        var nextChunk: UInt64 = 0
+        var isStarted = false
         var windows: [GroupID: CommandWindow] = [:]
         var resends: [GroupID: ResendQueue] = [:]
         var layout: Layout?
@@ -73,7 +71,7 @@ package final class ClusterClient: Sendable {
         self.peers = peers
         self.node = node
         self.settings = settings
-        let seed = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let seed = environment.randomNumber()
         self.state = Mutex(
             State(
                 routes: GroupRoutes(metaNodes: settings.metaNodes.sorted(), local: node),
@@ -85,20 +83,14 @@ package final class ClusterClient: Sendable {
     /// The latest known layout, or `nil` before `start` has fetched one.
     package var layout: Layout? { self.state.withLock { $0.layout } }
 
-    /// This process's incarnation, or `nil` before `start` has obtained it.
-    package var incarnation: UInt64? { self.state.withLock { $0.incarnation } }
+    /// Whether `start` has finished.
+    package var isStarted: Bool { self.state.withLock { $0.isStarted } }
 
-    /// Returns a chunk name that is unique in the cluster.
-    ///
-    /// - Throws: `ClusterError.unavailable` before `start` has obtained an incarnation.
-    package func makeChunkName() throws(ClusterError) -> ChunkName {
-        let name = self.state.withLock { state -> ChunkName? in
-            guard let incarnation = state.incarnation else { return nil }
-            defer { state.nextChunk += 1 }
-            return ChunkName(incarnation: incarnation, counter: state.nextChunk)
-        }
-        guard let name else { throw .unavailable("this node has no incarnation yet") }
-        return name
+    /// Returns a new chunk name. The chunk's whole plaintext must be in memory (`FrameSealing`).
+    package func makeChunkName() -> ChunkName {
+        ChunkName(
+            time: self.environment.wallClock,
+            random: self.environment.randomBytes(ChunkName.randomBytes))
     }
 
     /// Returns `false` if a node was removed, or its process is gone and has not reconnected. This
@@ -169,8 +161,8 @@ package final class ClusterClient: Sendable {
 
     // MARK: Starting
 
-    /// Obtains an incarnation and the tables from group 0, retrying indefinitely, and then
-    /// refreshes the tables in the background.
+    /// Obtains the tables from group 0, retrying indefinitely, and then refreshes them in the
+    /// background.
     ///
     /// - Throws: `ClusterError.unavailable` if the task is cancelled.
     package func start() async throws(ClusterError) {
@@ -178,7 +170,7 @@ package final class ClusterClient: Sendable {
             do throws(ClusterError) {
                 try await self.refreshTables(by: self.callDeadline)
                 try await self.announceVersion()
-                try await self.obtainIncarnation()
+                self.state.withLock { $0.isStarted = true }
                 break
             } catch {
                 await self.refreshFromAnyReplica()
@@ -234,16 +226,6 @@ package final class ClusterClient: Sendable {
             return
         }
         guard outcome == .nodeVersionSet else { throw refusal }
-    }
-
-    private func obtainIncarnation() async throws(ClusterError) {
-        let command = CatalogCommand(AllocateIncarnation())
-        let decision = try await self.decide(
-            command, in: .system, deadline: self.callDeadline)
-        switch decision.result.read(as: AllocateIncarnation.Outcome.self) {
-        case .incarnation(let incarnation): self.state.withLock { $0.incarnation = incarnation }
-        case nil: throw .malformed("group 0 allocated no incarnation: \(decision.result)")
-        }
     }
 
     var callDeadline: Instant { self.environment.now + self.settings.callTimeout }

@@ -4,8 +4,8 @@ import Primitives
 /// Assigns sequence numbers to the commands that one process sends to one group (Raft thesis §6.3).
 /// A pure value.
 ///
-/// A number is never reused, even across sessions, because the group would answer the second
-/// command with the first one's result.
+/// A process that resumes from a memory snapshot repeats numbers. The group notices that by the
+/// commands' nonces, and the process then opens a new session.
 package struct CommandWindow: Sendable {
     /// Whether a command can be sent now.
     package enum Start: Equatable, Sendable {
@@ -21,8 +21,8 @@ package struct CommandWindow: Sendable {
         case closed
         /// A caller is opening a session. Left by `opened` or `openingFailed`.
         case opening
-        /// The session accepts numbers from `first` on. Left by `sessionLost`.
-        case open(first: UInt64)
+        /// The session accepts commands. Left by `sessionLost`.
+        case open(SessionID)
     }
 
     private var phase = Phase.closed
@@ -33,29 +33,30 @@ package struct CommandWindow: Sendable {
     package init() {}
 
     /// Returns an identity for a new command, or what the caller must do first.
-    package mutating func begin(in session: SessionID) -> Start {
+    package mutating func begin(nonce: UInt64) -> Start {
         switch self.phase {
         case .closed:
             self.phase = .opening
             return .mustOpen
         case .opening: return .mustWait
-        case .open:
+        case .open(let session):
             let first = self.pending.first ?? self.next
             guard self.next - first < UInt64(CatalogLimits.sessionWindow) else { return .mustWait }
             let sequence = self.next
             self.next += 1
             self.pending.append(sequence)
             return .command(
-                CommandIdentity(session: session, sequence: sequence, firstUnacknowledged: first))
+                CommandIdentity(
+                    session: session, sequence: sequence, firstUnacknowledged: first, nonce: nonce))
         }
     }
 
-    /// Records that the group opened the session and accepts numbers from `firstSequence` on.
-    package mutating func opened(firstSequence: UInt64) {
+    /// Records that the group opened a new session and accepts numbers from `firstSequence` on.
+    package mutating func opened(_ session: SessionID, firstSequence: UInt64) {
         guard case .opening = self.phase else { return }
-        self.next = max(self.next, firstSequence)
+        self.next = firstSequence
         self.pending = []
-        self.phase = .open(first: self.next)
+        self.phase = .open(session)
     }
 
     package mutating func openingFailed() {
@@ -64,6 +65,7 @@ package struct CommandWindow: Sendable {
 
     /// Releases a command's number once its result has arrived or its caller has given up.
     package mutating func end(_ identity: CommandIdentity) {
+        guard case .open(identity.session) = self.phase else { return }
         var low = 0
         var high = self.pending.count
         while low < high {
@@ -78,6 +80,6 @@ package struct CommandWindow: Sendable {
     /// Records that the group does not know a command's session. Ignored if a newer session has
     /// been opened since.
     package mutating func sessionLost(with identity: CommandIdentity) {
-        if case .open(let first) = self.phase, identity.sequence >= first { self.phase = .closed }
+        if case .open(identity.session) = self.phase { self.phase = .closed }
     }
 }

@@ -25,7 +25,7 @@ extension Janitor {
         var due = self.loop.now + Self.spread(self.settings.firstHoldingsCheck, &jitter)
         while true {
             do { try await self.loop.sleep(for: .seconds(1)) } catch { return }
-            guard self.cluster.incarnation != nil else { continue }
+            guard self.cluster.isStarted else { continue }
             let isRequested = self.isHoldingsCheckDue.exchange(false, ordering: .relaxed)
             guard isRequested || self.loop.now >= due else { continue }
             var isComplete = true

@@ -55,7 +55,7 @@ package final class Janitor: Sendable {
     /// Starts the loops. All but the scrub idle until the node has joined its cluster.
     package func start() {
         var jitter = SeededGenerator(
-            seed: self.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
+            seed: self.environment.randomNumber())
         let pullSeed = jitter.next()
         let scanSeed = jitter.next()
         let holdingsSeed = jitter.next()
@@ -96,7 +96,7 @@ package final class Janitor: Sendable {
         while true {
             do { try await self.loop.sleep(for: pause) } catch { return }
             pause = Self.spread(self.settings.pullPeriod, &jitter)
-            guard self.cluster.incarnation != nil else { continue }
+            guard self.cluster.isStarted else { continue }
             var isQuiet = true
             var pending: [GroupID] = []
             for group in self.cluster.dataGroups {
@@ -169,7 +169,7 @@ package final class Janitor: Sendable {
         while true {
             let pause = Self.spread(self.settings.scanPeriod, &jitter)
             do { try await self.loop.sleep(for: pause) } catch { return }
-            guard self.cluster.incarnation != nil else { continue }
+            guard self.cluster.isStarted else { continue }
             guard await self.scanOnce() else { return }
         }
     }

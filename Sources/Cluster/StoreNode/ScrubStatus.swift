@@ -89,8 +89,8 @@ extension ScrubStatus.Pass: WireMessage {
         writer.write(self.checkedChunks)
         writer.write(self.badChunks)
         writer.writeOptional(self.position) {
-            $0.write($1.incarnation)
-            $0.write($1.counter)
+            $0.write($1.high)
+            $0.write($1.low)
         }
         writer.writeOptional(self.finished) { $0.write($1.milliseconds) }
     }
@@ -102,7 +102,7 @@ extension ScrubStatus.Pass: WireMessage {
         self.checkedChunks = try reader.read()
         self.badChunks = try reader.read()
         self.position = try reader.readOptional { (reader) throws(FormatError) in
-            ChunkName(incarnation: try reader.read(), counter: try reader.read())
+            ChunkName(high: try reader.read(), low: try reader.read())
         }
         self.finished = try reader.readOptional { (reader) throws(FormatError) in
             Timestamp(milliseconds: try reader.read())

@@ -38,6 +38,7 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
         @usableFromInline let value: Value
         /// An index at which the value is known to be valid. Only later invalidations affect it.
         @usableFromInline let knownAt: LogIndex
+        @usableFromInline let generation: Int
     }
 
     @usableFromInline
@@ -49,6 +50,9 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
         /// The time at which the edge requested the latest read index that the stream has reached.
         @usableFromInline var confirmed: Instant?
         var pending: [(index: LogIndex, asked: Instant)] = []
+        /// Counts the calls of `forget`. Entries of earlier generations are invalid.
+        @usableFromInline var generation = 0
+        var lastRead = LogIndex.zero
     }
 
     /// A cached value and the extent of its validity.
@@ -78,6 +82,17 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
     /// Returns the log index through which all of a group's invalidations are known.
     package func through(_ group: GroupID) -> LogIndex {
         self.groups[group]?.history.through ?? .zero
+    }
+
+    /// Returns the highest index known to be committed. A later read index below it proves that the
+    /// group was restored from a snapshot.
+    package func committed(_ group: GroupID) -> LogIndex {
+        max(self.through(group), self.groups[group]?.lastRead ?? .zero)
+    }
+
+    /// Drops a group's values and position, because its indexes may now stand for other entries.
+    package mutating func forget(_ group: GroupID) {
+        self.groups[group] = Group(generation: (self.groups[group]?.generation ?? 0) + 1)
     }
 
     /// Applies an update from one of the group's replicas.
@@ -141,7 +156,7 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
         else { return nil }
         // A bucket that is missing from the table was dropped along with all its names.
         guard let bucketReset = state.buckets[entry.bucket], entry.knownAt >= bucketReset,
-            entry.knownAt >= state.history.reset
+            entry.knownAt >= state.history.reset, entry.generation == state.generation
         else {
             self.entries.remove(key)
             return nil
@@ -165,7 +180,9 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
         // index.
         let knownAt = max(readAt, state.history.through)
         // Responses may arrive out of order.
-        if let known = self.entries.peek(key), known.name == name, known.knownAt > knownAt {
+        if let known = self.entries.peek(key), known.name == name, known.knownAt > knownAt,
+            known.generation == state.generation
+        {
             return true
         }
         if state.buckets[hashes.bucket] == nil {
@@ -174,9 +191,12 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
             // index.
             state.buckets[hashes.bucket] = state.history.through
         }
+        state.lastRead = max(state.lastRead, readAt)
         self.groups[group] = state
         self.entries.insert(
-            Entry(name: name, bucket: hashes.bucket, value: value, knownAt: knownAt), for: key,
+            Entry(
+                name: name, bucket: hashes.bucket, value: value, knownAt: knownAt,
+                generation: state.generation), for: key,
             sizeBytes: sizeBytes)
         return true
     }

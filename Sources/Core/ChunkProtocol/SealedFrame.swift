@@ -43,6 +43,11 @@ extension Array<SealedFrame> {
     /// The total encrypted length.
     package var sealedBytes: Int { self.reduce(0) { $0 + Int($1.sealedBytes) } }
 
+    /// The checksum of the whole encrypted chunk, from those of its frames.
+    package var checksum: UInt32 {
+        UInt32(self.reduce(UInt64(0)) { StableHash.mix($0 ^ UInt64($1.checksum)) } >> 32)
+    }
+
     /// Splits an encrypted chunk into its frames. If it is too short, so are the last frames.
     package func slices(of sealed: [UInt8]) -> [ArraySlice<UInt8>] {
         var rest = sealed[...]

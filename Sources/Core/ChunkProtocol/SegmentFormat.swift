@@ -14,8 +14,8 @@ import Primitives
 ///           0     4  magic "HFch"
 ///           4     2  version, 1
 ///           6     2  frame count n, 1...256
-///           8     8  chunk name: incarnation
-///          16     8  chunk name: counter
+///           8     8  chunk name: high
+///          16     8  chunk name: low
 ///          24     4  total encrypted size of the frames
 ///          28     2  slot of the chunk's bucket
 ///          30     2  zero
@@ -32,7 +32,7 @@ import Primitives
 ///            4     2  version, 1
 ///            6     2  chunk count n, 1...200
 ///            8     8  time deleted: milliseconds since 1970, by the store's clock
-///           16  18*n  per chunk: incarnation (8), counter (8), slot (2)
+///           16  18*n  per chunk: name (16), slot (2)
 ///     16 + 18n     4  CRC-32C of the segment number (8), record offset (8) and header
 ///
 /// A segment's file name is its number as 16 hexadecimal digits, followed by `.segment`.
@@ -147,8 +147,8 @@ extension SegmentFormat {
         writer.write(Self.chunkMagic)
         writer.write(Self.version)
         writer.write(UInt16(record.frames.count))
-        writer.write(record.name.incarnation)
-        writer.write(record.name.counter)
+        writer.write(record.name.high)
+        writer.write(record.name.low)
         writer.write(UInt32(record.sealedBytes))
         writer.write(record.slot.rawValue)
         writer.write(UInt16(0))
@@ -171,8 +171,8 @@ extension SegmentFormat {
         writer.write(UInt16(tombstones.chunks.count))
         writer.write(tombstones.deletedAt.milliseconds)
         for chunk in tombstones.chunks {
-            writer.write(chunk.name.incarnation)
-            writer.write(chunk.name.counter)
+            writer.write(chunk.name.high)
+            writer.write(chunk.name.low)
             writer.write(chunk.slot.rawValue)
         }
         writer.write(Self.checksum(of: writer.bytes[...], segment: segment, offset: offset))
@@ -212,7 +212,7 @@ extension SegmentFormat {
 
     private static func readRecord(_ reader: inout ByteReader) throws(FormatError) -> Record {
         let count = try Self.readCount(&reader, maxCount: Self.maxFrames)
-        let name = ChunkName(incarnation: try reader.read(), counter: try reader.read())
+        let name = ChunkName(high: try reader.read(), low: try reader.read())
         let sealedBytes = Int(try reader.read(UInt32.self))
         let slot = Slot(rawValue: try reader.read())
         guard try reader.read(UInt16.self) == 0 else { throw .invalid(field: "zero", offset: 30) }
@@ -236,7 +236,7 @@ extension SegmentFormat {
         for _ in 0..<count {
             chunks.append(
                 Tombstones.Chunk(
-                    name: ChunkName(incarnation: try reader.read(), counter: try reader.read()),
+                    name: ChunkName(high: try reader.read(), low: try reader.read()),
                     slot: Slot(rawValue: try reader.read())))
         }
         return Tombstones(deletedAt: deletedAt, chunks: chunks)

@@ -264,12 +264,12 @@ package struct StoreStatus: WireMessage, Equatable {
 
 extension ChunkName {
     fileprivate func encode(into writer: inout ByteWriter) {
-        writer.write(self.incarnation)
-        writer.write(self.counter)
+        writer.write(self.high)
+        writer.write(self.low)
     }
 
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(incarnation: try reader.read(), counter: try reader.read())
+        self.init(high: try reader.read(), low: try reader.read())
     }
 }
 

@@ -47,8 +47,8 @@ final class CacheResponder: HTTPResponder {
     private let compression: CompressionBudget
     /// Indexed by `Outcome`.
     private let counters: [Counter]
-    /// Stands in for an incarnation in request IDs.
-    private let started: UInt64
+    /// See `RequestID`.
+    private let process: UInt64
     private let requestCount = Atomic<UInt64>(0)
 
     init(
@@ -61,7 +61,7 @@ final class CacheResponder: HTTPResponder {
         self.accessLog = accessLog
         self.commonHeaders = APIExchange.commonHeaders(of: client.origin.node)
         self.compression = CompressionBudget(environment)
-        self.started = UInt64(clamping: environment.wallClock.milliseconds)
+        self.process = environment.randomNumber()
         self.counters = Outcome.allCases.map { outcome in
             registry.counter(
                 "holdfast_cache_node_requests_total", ["outcome": "\(outcome)"],
@@ -88,7 +88,7 @@ final class CacheResponder: HTTPResponder {
         }
         let began = transport.loop.now
         let id = RequestID(
-            incarnation: self.started, count: self.requestCount.add(1, ordering: .relaxed).newValue,
+            process: self.process, count: self.requestCount.add(1, ordering: .relaxed).newValue,
             node: self.client.origin.node)
         let exchange = APIExchange(
             request, transport, id: id, deadline: began + Self.publicTimeout,

@@ -28,6 +28,7 @@ package struct LeaseCache<Value: Sendable>: Sendable {
     package private(set) var position = FeedPosition()
     /// The sequence of the last gap. Leases from before it may have been dropped unnoticed.
     private var floor: UInt64 = 0
+    private var lastResponse: UInt64 = 0
     private var confirmations: [GroupID: Instant] = [:]
     private var entries: SieveCache<ReuseKey, Entry>
     private var keys: [LeaseID: ReuseKey] = [:]
@@ -115,7 +116,10 @@ package struct LeaseCache<Value: Sendable>: Sendable {
     package mutating func apply(_ response: FeedResponse, after polled: FeedPosition, sent: Instant)
     {
         guard polled == self.position else { return }
-        self.position = response.position
+        if response.position.epoch == polled.epoch, response.number < self.lastResponse {
+            self.removeAll()
+        }
+        (self.position, self.lastResponse) = (response.position, response.number)
         if response.hasGap {
             (self.floor, self.tombstoneFloor) = (response.position.sequence, 0)
             (self.tombstones, self.tombstoneOrder) = ([], Fifo())

@@ -98,7 +98,8 @@ package struct DriveJobs: Sendable {
         }
         let sums = source.item.sums
         return DriveJob(
-            self.randomID(), of: self.subject.user, started: self.drives.environment.wallClock,
+            self.drives.environment.randomNumber(), of: self.subject.user,
+            started: self.drives.environment.wallClock,
             source: DriveItem(source.item.number, in: drive), sourceChange: source.item.change,
             target: DriveItem(folder.item.number, in: targetDrive), name: name, isMove: isMove,
             totalItems: (sums?.files ?? 0) + (sums?.folders ?? 0) + 1,
@@ -122,7 +123,8 @@ package struct DriveJobs: Sendable {
         }
         try await self.authorize(deadline: deadline)
         var job = DriveJob(
-            self.randomID(), of: self.subject.user, started: self.drives.environment.wallClock,
+            self.drives.environment.randomNumber(), of: self.subject.user,
+            started: self.drives.environment.wallClock,
             source: folder, sourceChange: item.change, target: folder,
             name: item.number == .root ? ItemName(drive.text) ?? item.name : item.name,
             isMove: false, totalItems: UInt64(rewind.plan.rounds.joined().count), totalBytes: 0)
@@ -134,10 +136,6 @@ package struct DriveJobs: Sendable {
         do throws(AccessError) {
             try await self.leased.objects.metadata.authorizeJob(deadline: deadline)
         } catch { throw .access(error) }
-    }
-
-    private func randomID() -> UInt64 {
-        self.drives.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
     /// Returns the user's jobs as last recorded, and resumes those whose edge has stopped updating

@@ -32,6 +32,8 @@ final class EdgeRouter: HTTPResponder {
     private let requestTimeout: Duration
     private let commonHeaders: HeaderBlock
     private let compression: CompressionBudget
+    /// See `RequestID`.
+    private let process: UInt64
     private let requestCount = Atomic<UInt64>(0)
 
     init(
@@ -42,6 +44,7 @@ final class EdgeRouter: HTTPResponder {
         leases: LeaseTable, metrics: EdgeMetrics, logger: Logger, settings: EdgeSettings
     ) {
         self.environment = environment
+        self.process = environment.randomNumber()
         self.cluster = cluster
         self.health = health
         self.hosts = hosts
@@ -61,9 +64,8 @@ final class EdgeRouter: HTTPResponder {
 
     func respond(to request: HTTPRequest, _ transport: HTTPExchange) async {
         let began = self.environment.now
-        let incarnation = self.cluster.incarnation
         let id = RequestID(
-            incarnation: incarnation ?? 0,
+            process: self.process,
             count: self.requestCount.add(1, ordering: .relaxed).newValue, node: self.cluster.node)
         let site = request.peer.flatMap { self.siteURL(of: $0, for: request.head) }
         let host = site == nil ? self.hosts.meaning(of: request.head.host) : .edge
@@ -84,7 +86,7 @@ final class EdgeRouter: HTTPResponder {
                 $0.addChecked("Strict-Transport-Security", "max-age=31536000")
             }
         }
-        await self.route(exchange, host, isStarting: incarnation == nil)
+        await self.route(exchange, host, isStarting: !self.cluster.isStarted)
         if !exchange.isHeld { self.record(exchange, began) }
     }
 

@@ -49,7 +49,7 @@ package final class HealthEndpoints: Sendable {
         let cluster = self.cluster
         if self.drain.isRaised { return "draining" }
         if cluster.isRemoved(cluster.node) { return "removed from the cluster" }
-        if cluster.incarnation == nil { return "starting" }
+        if !cluster.isStarted { return "starting" }
         self.refreshNodes()
         if let group = cluster.unreachableGroups.first {
             return "cut off: cannot reach a leader of group \(group)"

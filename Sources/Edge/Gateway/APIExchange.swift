@@ -95,7 +95,7 @@ package final class APIExchange {
         // Browsers must use the stored type, and never sniff an object as a script.
         headers.addChecked("X-Content-Type-Options", "nosniff")
         headers.addChecked("x-amz-server-side-encryption", "AES256")
-        headers.addChecked("x-amz-id-2", RequestID(incarnation: 0, count: 0, node: node).host)
+        headers.addChecked("x-amz-id-2", RequestID(process: 0, count: 0, node: node).host)
         return headers
     }
 

@@ -1,13 +1,13 @@
 import Primitives
 
-/// A cluster-wide unique request ID: the incarnation of the serving process, and a counter.
+/// Identifies a request in logs: a random number of the serving process, and a counter.
 package struct RequestID: Hashable, Sendable, CustomStringConvertible {
-    package let incarnation: UInt64
+    package let process: UInt64
     package let count: UInt64
     package let node: NodeID
 
-    package init(incarnation: UInt64, count: UInt64, node: NodeID) {
-        self.incarnation = incarnation
+    package init(process: UInt64, count: UInt64, node: NodeID) {
+        self.process = process
         self.count = count
         self.node = node
     }
@@ -15,7 +15,7 @@ package struct RequestID: Hashable, Sendable, CustomStringConvertible {
     /// The value of `x-amz-request-id`, in uppercase hexadecimal like Amazon's.
     package var text: String {
         String(unsafeUninitializedCapacity: 33) { text in
-            let end = Self.write(self.incarnation, to: text, at: 0, minDigits: 1)
+            let end = Self.write(self.process, to: text, at: 0, minDigits: 1)
             text[end] = UInt8(ascii: "0")
             return Self.write(self.count, to: text, at: end + 1, minDigits: 12)
         }

@@ -144,7 +144,7 @@ extension SignedURLAPI {
         if wanted.isForCurrentVersion { version = try await self.currentVersion(rawPath, exchange) }
         let now = self.environment.wallClock
         let policy = LinkPolicy(
-            id: LinkID(self.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }),
+            id: LinkID(self.environment.randomNumber()),
             // The meta node signs with its current key and fills in that key's ID.
             keyID: LinkKeyID(0), methods: wanted.methods, path: wanted.path,
             notBeforeSeconds: now.seconds + wanted.startsSeconds,

@@ -39,7 +39,7 @@ extension WebUI {
                 .forbidden, "This link has a download limit. To download, add ?download to it")
         }
         let number =
-            ticket ?? self.drives.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
+            ticket ?? self.drives.environment.randomNumber()
         if ticket == nil {
             let action = request.action == .show ? "show" : "download"
             let url =

@@ -140,7 +140,7 @@ extension WebUI {
         _ fingerprint: [UInt8], _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
         _ exchange: APIExchange
     ) async throws(Refusal) -> JSONValue {
-        guard let id = request["upload"].flatMap({ UInt64($0, radix: 16) }),
+        guard let id = request["upload"].flatMap({ UInt128($0, radix: 16) }),
             let number = request["chunk"].flatMap({ Int($0) }).flatMap({ PartNumber($0) })
         else { throw Self.noSuchUpload }
         let name = UploadName(bucket: opened.link.item.drive, id: UploadID(rawValue: id))

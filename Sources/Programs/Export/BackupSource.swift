@@ -65,15 +65,15 @@ final class BackupSource: ExportSource {
     }
 
     func copy(
-        _ number: Int, of chunk: ChunkName
+        _ number: Int, of chunk: ChunkReference
     ) async throws(ExportError) -> [ArraySlice<UInt8>]? {
         guard number == 0 else { return nil }
         do throws(BackupError) {
-            let sealed = try await self.reader.chunk(chunk)
+            let sealed = try await self.reader.chunk(chunk.name, checksum: chunk.checksum)
             self.consecutiveFailures.store(0, ordering: .relaxed)
             return sealed.frames.slices(of: sealed.bytes)
         } catch {
-            try self.skip("chunk \(chunk)", after: error)
+            try self.skip("chunk \(chunk.name)", after: error)
             return nil
         }
     }

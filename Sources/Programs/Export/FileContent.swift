@@ -111,7 +111,7 @@ struct FileContent: Sendable {
         var missing = Array(0..<layout.frameCount)
         var number = 0
         while !missing.isEmpty,
-            let frames = try await self.export.source.copy(number, of: chunk.name)
+            let frames = try await self.export.source.copy(number, of: chunk)
         {
             number += 1
             missing = try await self.export.onTarget { [missing] () throws(FileError) in

@@ -21,7 +21,9 @@ protocol ExportSource: Sendable {
     ///
     /// - Parameter number: Which copy to read, counting from 0.
     /// - Returns: `nil` if there are no more copies.
-    func copy(_ number: Int, of chunk: ChunkName) async throws(ExportError) -> [ArraySlice<UInt8>]?
+    func copy(_ number: Int, of chunk: ChunkReference) async throws(ExportError) -> [ArraySlice<
+        UInt8
+    >]?
 }
 
 /// What an export reports while it runs. Paths are relative to the target.
@@ -44,6 +46,7 @@ package enum ExportError: Error, Equatable, Sendable, CustomStringConvertible {
     case noNode(directory: String)
     case inUse(directory: String)
     case differentClusters(String, String)
+    case unknownFormat(directory: String)
     case noMetadata
     case file(FileError)
     /// The temporary store in the target has failed.
@@ -58,6 +61,7 @@ package enum ExportError: Error, Equatable, Sendable, CustomStringConvertible {
         case .inUse(let directory): "\(directory) is in use; stop the node first"
         case .differentClusters(let first, let second):
             "\(first) and \(second) belong to different clusters"
+        case .unknownFormat(let directory): DirectoryFormat.refusal(of: directory)
         case .noMetadata:
             "none of these directories has metadata; add that of a meta node, or use a backup"
         case .file(let error): "\(error)"

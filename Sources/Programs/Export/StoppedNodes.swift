@@ -1,3 +1,4 @@
+import Catalog
 import ChunkStore
 import IORuntime
 import MetaNode
@@ -61,9 +62,12 @@ package struct StoppedNodes: ExportSource {
                 throw .noNode(directory: directory)
             }
             if isLocked { throw .inUse(directory: directory) }
-            // The marker reads "cluster ID node ID".
+            // The marker reads "cluster ID node ID format N".
             guard let cluster = marker.text.splitBytes(separator: " ").dropFirst().first else {
                 continue
+            }
+            guard marker.text.hasSuffix(DirectoryFormat.suffix) else {
+                throw .unknownFormat(directory: directory)
             }
             if let first, first.cluster != cluster {
                 throw .differentClusters(first.directory, directory)
@@ -155,15 +159,15 @@ package struct StoppedNodes: ExportSource {
 
     private static func key(_ name: ChunkName, _ place: [UInt64] = []) -> [UInt8] {
         var writer = ByteWriter(capacity: 40)
-        for number in [name.incarnation, name.counter] + place { writer.writeBigEndian(number) }
+        for number in [name.high, name.low] + place { writer.writeBigEndian(number) }
         return writer.bytes
     }
 
     func copy(
-        _ number: Int, of chunk: ChunkName
+        _ number: Int, of chunk: ChunkReference
     ) async throws(ExportError) -> [ArraySlice<UInt8>]? {
         try await self.environment.blocking(.disk) { () throws(ExportError) in
-            let prefix = Self.key(chunk)
+            let prefix = Self.key(chunk.name)
             var pair: KeyValue?
             do throws(StoreError) {
                 let cursor = self.locations.scan(Self.family, KeyRange(prefix: prefix))

@@ -29,7 +29,9 @@ package struct DataDirectory: Sendable {
     private var startedPath: String { self.identityDirectory + "/" + NodeIdentity.File.begun }
     /// Exists from the loss of the chunks until the groups know of it.
     var refillPath: String { self.directory + "/chunks/refilling" }
-    private var marker: String { "cluster \(self.cluster) node \(self.node)" }
+    private var marker: String {
+        "cluster \(self.cluster) node \(self.node)" + DirectoryFormat.suffix
+    }
 
     /// Verifies the markers, or creates them at the first start. Blocks.
     ///
@@ -49,10 +51,7 @@ package struct DataDirectory: Sendable {
             found = try self.text(of: self.markerPath, files)
             begun = try self.text(of: self.startedPath, files)
         } catch { throw .file("\(error)") }
-        if let found, found != self.marker {
-            throw .foreignData(
-                directory: self.directory, found: found, expected: self.marker)
-        }
+        try self.check(found, in: self.directory)
         if found == nil, begun != nil { throw .dataGone(directory: self.directory) }
         let known = (begun ?? "").split(separator: "\n").map(String.init)
         do throws(FileError) {
@@ -71,6 +70,13 @@ package struct DataDirectory: Sendable {
             try files.replace(self.startedPath, with: Array(named.joined(separator: "\n").utf8))
         } catch { throw .file("\(error)") }
         return hasLostChunks
+    }
+
+    private func check(_ found: String?, in directory: String) throws(NodeError) {
+        guard let found, found != self.marker else { return }
+        throw found.hasSuffix(DirectoryFormat.suffix)
+            ? .foreignData(directory: directory, found: found, expected: self.marker)
+            : .unknownFormat(directory: directory)
     }
 
     /// The line of `begun` for a part that was on a file system of its own at the last start.
@@ -92,9 +98,7 @@ package struct DataDirectory: Sendable {
         do throws(FileError) { found = try self.text(of: directory + "/node", files) } catch {
             throw .file("\(error)")
         }
-        if let found, found != self.marker {
-            throw .foreignData(directory: directory, found: found, expected: self.marker)
-        }
+        try self.check(found, in: directory)
         guard found == nil else {
             do throws(FileError) { return try files.status(self.refillPath) != nil } catch {
                 throw .file("\(error)")

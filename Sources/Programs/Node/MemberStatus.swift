@@ -109,7 +109,7 @@ final class MemberStatus: AdminSource {
     }
 
     private func report(includingKeys: Bool) async -> NodeReport {
-        var report = self.process.report(isReady: self.cluster.incarnation != nil)
+        var report = self.process.report(isReady: self.cluster.isStarted)
         let lossy = await self.meta?.lossyPeers ?? []
         report.links = self.peers.reachability.map { node, isReachable in
             NodeReport.Link(

@@ -9,6 +9,7 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
     case identity(path: String, reason: String)
     /// The data directory belongs to another cluster or node.
     case foreignData(directory: String, found: String, expected: String)
+    case unknownFormat(directory: String)
     /// The node has run before, but its data is missing, and its vote still counts.
     case dataGone(directory: String)
     /// A part of the data is missing, and so is the file system that it was on.
@@ -35,6 +36,7 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
         case .foreignData(let directory, let found, let expected):
             "\(directory) belongs to \(found), not \(expected); point --data at this node's own "
                 + "directory"
+        case .unknownFormat(let directory): DirectoryFormat.refusal(of: directory)
         case .dataGone(let directory):
             "\(directory) is empty, but this node has run before. Starting without its Raft "
                 + "state could lose acknowledged writes. Check --data, and that the disk is "

@@ -8,7 +8,7 @@ import Telemetry
 ///
 /// The last known version is saved in the data directory, so that an older release stops before it
 /// opens any store. A node that missed the upgrade stops when it learns the version, and never
-/// gets an incarnation.
+/// becomes ready.
 struct VersionGuard: Sendable {
     private static let period: Duration = .seconds(1)
 

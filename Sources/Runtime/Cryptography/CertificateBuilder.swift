@@ -1,5 +1,6 @@
 internal import COpenSSL
 internal import COpenSSLShim
+internal import IORuntime
 internal import Primitives
 
 /// An X.509 certificate. `@unchecked Sendable`: it is immutable once signed or parsed, and
@@ -15,6 +16,7 @@ struct CertificateBuilder {
     private let certificate: CertificateHandle
 
     static func makeKey() throws(CertificateError) -> KeyHandle {
+        OpenSSLRandom.reseed()
         guard let key = holdfast_make_p256_key() else { throw .lastError(from: "EVP_EC_gen") }
         return KeyHandle(key)
     }
@@ -48,10 +50,7 @@ struct CertificateBuilder {
     /// Sets a random 16-byte serial number, which is unique without a counter (RFC 5280 §4.1.2.2
     /// allows 20 bytes).
     private func setSerialNumber() throws(CertificateError) {
-        var bytes = [UInt8](repeating: 0, count: 16)
-        guard RAND_bytes(&bytes, Int32(bytes.count)) == 1 else {
-            throw .lastError(from: "RAND_bytes")
-        }
+        var bytes = RealEnvironment.randomBytes(16)
         bytes[0] = bytes[0] & 0x7f | 0x01
         let number = BN_bin2bn(bytes, Int32(bytes.count), nil)
         defer { BN_free(number) }

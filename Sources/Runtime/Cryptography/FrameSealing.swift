@@ -6,15 +6,15 @@ package import Primitives
 /// This is format 1, which must never change. Integers are little-endian.
 ///
 /// - Key: HKDF-SHA256 of the bucket key, with an empty salt. The info is "holdfast chunk 1"
-///   followed by the chunk's incarnation and counter.
+///   followed by the chunk's name.
 /// - Nonce: the frame number (8 bytes), three zeros, and 1 for the last frame or else 0. This
 ///   detects reordering and truncation.
 /// - Associated data: for a compressed frame, its uncompressed size (4 bytes), so that compressed
 ///   and plain frames cannot be confused.
 /// - Output: the ciphertext and a 16-byte tag.
 ///
-/// Chunk names are never reused, so nonces are unique as long as a chunk is sealed once and retries
-/// send the same bytes.
+/// Nonces are unique as long as a name is drawn only after its whole plaintext is in memory. A
+/// process that resumes from a memory snapshot then draws another name, or seals the same bytes.
 package struct FrameSealing: Sendable {
     /// The plaintext size of every frame but the last, which may be shorter. Only an empty chunk
     /// has an empty frame.
@@ -34,8 +34,8 @@ package struct FrameSealing: Sendable {
     package static func key(of chunk: ChunkName, bucketKey: SymmetricKey) -> SymmetricKey {
         var info = ByteWriter()
         info.writeRaw(Self.label)
-        info.write(chunk.incarnation)
-        info.write(chunk.counter)
+        info.write(chunk.high)
+        info.write(chunk.low)
         return bucketKey.derived(for: info.bytes)
     }
 

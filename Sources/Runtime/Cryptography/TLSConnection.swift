@@ -44,6 +44,7 @@ final class TLSConnection: @unchecked Sendable {
     init(
         _ context: TLSContext, over stream: any ByteStream, carriesSealed: Bool
     ) throws(StreamError) {
+        OpenSSLRandom.reseed()
         OpenSSLErrors.clear()
         guard let ssl = SSL_new(context.pointer) else { throw Self.error(of: nil) }
         self.context = context

@@ -27,6 +27,8 @@ package protocol Environment: AnyObject, Sendable {
     func releaseFreeMemory()
 
     /// Returns cryptographically secure random bytes. In simulation they come from the seed.
+    ///
+    /// They differ after a memory snapshot is restored, so draw them when needed, never in advance.
     func randomBytes(_ count: Int) -> [UInt8]
 
     /// Runs `work` on a thread that may block, and resumes the caller on its own loop. The
@@ -132,5 +134,12 @@ extension Environment {
             do throws(Failure) { return .success(try work()) } catch { return .failure(error) }
         }
         return try result.get()
+    }
+}
+
+extension Environment {
+    /// Returns 64 bits of `randomBytes`.
+    package func randomNumber() -> UInt64 {
+        self.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 }

@@ -65,7 +65,9 @@ package final class RealEnvironment: Environment {
 
     package func releaseFreeMemory() { holdfast_release_free_memory() }
 
-    package func randomBytes(_ count: Int) -> [UInt8] {
+    package func randomBytes(_ count: Int) -> [UInt8] { Self.randomBytes(count) }
+
+    package static func randomBytes(_ count: Int) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             guard let base = buffer.baseAddress else { return }
             let result = holdfast_random(base, count)

@@ -37,10 +37,6 @@ struct PeerContext: Sendable {
         context.loop = others[Int(node.rawValue) % others.count]
         return context
     }
-
-    func randomNumber() -> UInt64 {
-        self.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
-    }
 }
 
 /// The transport's metrics.

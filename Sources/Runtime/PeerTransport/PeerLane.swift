@@ -198,7 +198,7 @@ final class PeerLane: Sendable {
             }
             await self.pause(
                 for: self.context.limits.backoff(
-                    failures: failures - 1, random: self.context.randomNumber()))
+                    failures: failures - 1, random: self.context.environment.randomNumber()))
         }
     }
 

@@ -306,7 +306,7 @@ extension ProcessCluster {
     private static func freeBasePort(
         _ nodeCount: Int, _ environment: RealEnvironment
     ) throws(ProcessClusterError) -> UInt16 {
-        let seed = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let seed = environment.randomNumber()
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<Self.portTries {
             let base = UInt16(UInt64.random(in: Self.basePorts, using: &generator))

@@ -279,7 +279,7 @@ package final class SimulatedCluster: Sendable {
     /// The machines whose nodes are up, not paused, and have joined the cluster, in order.
     package var running: [SimulatedNode] {
         self.machines.filter { machine in
-            !machine.isPaused && self.node(on: machine)?.cluster.incarnation != nil
+            !machine.isPaused && self.node(on: machine)?.cluster.isStarted == true
         }
     }
 
@@ -323,7 +323,8 @@ extension NodeError {
     fileprivate var isTransient: Bool {
         switch self {
         case .file, .store, .cannotListen, .stopped: true
-        case .identity, .cannotJoin, .foreignData, .dataGone, .notMounted, .damaged, .diskFailing,
+        case .identity, .cannotJoin, .foreignData, .unknownFormat, .dataGone, .notMounted, .damaged,
+            .diskFailing,
             .unsupportedVersion:
             false
         }

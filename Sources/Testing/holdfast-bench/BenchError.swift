@@ -18,8 +18,7 @@ enum BenchError: Error, CustomStringConvertible {
 }
 
 extension ClusterOperator {
-    /// Joins a cluster as an operator with its own incarnation, which lets it submit commands to
-    /// buckets.
+    /// Joins a cluster as an operator that can submit commands to buckets.
     ///
     /// - Parameter identityDirectory: The identity directory of any node. Only `node.conf` is read.
     static func joined(

@@ -185,7 +185,7 @@ struct BenchObjects: Sendable {
                 sha256: [UInt8](repeating: 0x5a, count: 32),
                 attributes: ObjectAttributes(contentType: "application/octet-stream"),
                 content: ObjectContent(
-                    .inline(name: try self.cluster.makeChunkName(), sealed: value),
+                    .inline(name: self.cluster.makeChunkName(), sealed: value),
                     placedBy: self.layout, sealedFor: bucket.version))
             guard case .stored = try await self.cluster.submit(put, deadline: self.deadline)
             else { return .failed }

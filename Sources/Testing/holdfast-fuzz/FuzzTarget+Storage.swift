@@ -16,7 +16,7 @@ import SyncAgent
 import Wire
 
 extension FuzzTarget {
-    private static let chunk = ChunkName(incarnation: 1, counter: 2)
+    private static let chunk = ChunkName(high: 1, low: 2)
     private static let key = sample(SymmetricKey(bytes: Array(1...32)))
     private static let nonce: [UInt8] = Array(1...12)
     static let ring = MasterKeyRing(MasterKey(Self.key))

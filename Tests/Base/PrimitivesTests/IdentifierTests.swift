@@ -31,16 +31,16 @@ import Testing
 
     @Test func `the partition of a chunk never changes`() {
         #expect(
-            (0..<4).map { ChunkName(incarnation: 1, counter: $0).partition().rawValue }
+            (0..<4).map { ChunkName(high: 1, low: $0).partition().rawValue }
                 == [32110, 4589, 24932, 55494])
     }
 
     @Test func `the chunks of a few edges spread over the partitions like random numbers`() {
         let bits = 8
         var chunks = [Int](repeating: 0, count: 1 << bits)
-        for incarnation: UInt64 in 1...16 {
+        for high: UInt64 in 1...16 {
             for counter: UInt64 in 0..<4_096 {
-                let name = ChunkName(incarnation: incarnation, counter: counter)
+                let name = ChunkName(high: high, low: counter)
                 chunks[Int(name.partition(partitionBits: bits).rawValue)] += 1
             }
         }
@@ -53,19 +53,19 @@ import Testing
 
     @Test func `a partition number is a prefix of the number with more bits`() {
         for counter: UInt64 in 0..<1_000 {
-            let name = ChunkName(incarnation: 77, counter: counter)
+            let name = ChunkName(high: 77, low: counter)
             let fine = name.partition(partitionBits: 20).rawValue
             #expect(name.partition(partitionBits: 16).rawValue == fine >> 4)
             #expect(name.partition(partitionBits: 1).rawValue == fine >> 19)
         }
     }
 
-    @Test func `chunk names are ordered by incarnation, then counter`() {
+    @Test func `chunk names are ordered by their high half first`() {
         let names = [(1, 9), (2, 0), (2, 1)].map {
-            ChunkName(incarnation: $0.0, counter: $0.1)
+            ChunkName(high: $0.0, low: $0.1)
         }
         #expect(names.reversed().sorted() == names)
-        #expect(ChunkName(incarnation: 255, counter: 16).description == "ff-10")
+        #expect(ChunkName(high: 255, low: 16).description == "ff-10")
     }
 
     @Test func `a cluster ID has 16 bytes and round-trips through text`() {
@@ -75,5 +75,12 @@ import Testing
         #expect(ClusterID("000102030405060708090a0b0c0d0e0f") == cluster)
         #expect(ClusterID("000102030405060708090a0b0c0d0e") == nil)
         #expect(ClusterID(bytes: []) == nil)
+    }
+
+    @Test func `a chunk name has 40 bits of time, 72 random bits and 16 reserved ones`() {
+        let name = ChunkName(time: Timestamp(milliseconds: 0x1_aabb_ccdd_ee), random: Array(1...9))
+        #expect(name == ChunkName(high: 0xaabb_ccdd_ee01_0203, low: 0x0405_0607_0809))
+        let fragment = ChunkName(high: name.high, low: name.low | 0xffff << 48)
+        #expect(fragment.partition(partitionBits: 20) == name.partition(partitionBits: 20))
     }
 }

@@ -16,7 +16,7 @@ struct DeletionTests {
         machine.run { store in
             for chunk in Self.chunks { #expect(await store.put(chunk) == .stored) }
             try await store.delete(
-                unreferenced.map(\.name) + [ChunkName(incarnation: 9, counter: 9)])
+                unreferenced.map(\.name) + [ChunkName(high: 9, low: 9)])
             #expect(store.counters.chunksDeleted.value == 2)
             await Self.check(store, without: unreferenced)
             try await store.delete(unreferenced.map(\.name))

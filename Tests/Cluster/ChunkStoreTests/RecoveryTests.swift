@@ -222,7 +222,7 @@ struct RecoveryTests {
             deletedAt: Timestamp(milliseconds: 6),
             chunks: [
                 .init(name: TestChunk(1).name, slot: TestChunk(1).request.slot),
-                .init(name: ChunkName(incarnation: 9, counter: 9), slot: Slot(rawValue: 1)),
+                .init(name: ChunkName(high: 9, low: 9), slot: Slot(rawValue: 1)),
             ])
         try file.write(
             SegmentFormat.record(of: tombstones, segment: 1, offset: 12_288), at: 12_288)

@@ -5,7 +5,7 @@ import Testing
 
 struct RepairPassTests {
     private static func place(_ copyCount: UInt8, _ counter: UInt64) -> PendingCopyCursor {
-        let name = ChunkName(incarnation: 1, counter: counter)
+        let name = ChunkName(high: 1, low: counter)
         return PendingCopyCursor(
             copyCount: copyCount, key: ChunkKey(slot: Slot(rawValue: 1), name: name))
     }

@@ -24,7 +24,7 @@ struct TestChunk: Sendable {
         while sealed.count < wanted { sealed += sealed.prefix(wanted - sealed.count) }
         self.sealed = sealed
         self.request = PutChunkRequest(
-            name: ChunkName(incarnation: 7, counter: number),
+            name: ChunkName(high: 7, low: number),
             slot: Slot(rawValue: UInt16(truncatingIfNeeded: number % 5)),
             frames: FrameChecksums.of([sealed], lengths: lengths))
     }

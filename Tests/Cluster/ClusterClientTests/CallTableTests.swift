@@ -46,7 +46,7 @@ import Wire
             ])
         #expect(
             Self.commands(of: Self.store) == [
-                "AllocateIncarnation", "ConfirmCopies", "ConfirmDeletions", "MarkChunksForDeletion",
+                "ConfirmCopies", "ConfirmDeletions", "MarkChunksForDeletion",
                 "ReportBadCopy", "SetNodeAddress", "SetNodeVersion",
             ])
         #expect(
@@ -76,7 +76,7 @@ import Wire
         #expect(Self.commands(of: nodes) == names { $0 != .leader && $0 != .operator })
         let operators = names { $0 == .edge || $0 == .operator }
             .union(["ClearImport", "ImportRows", "AdoptSlots", "SetBackupLease", "RecordBackup"])
-            .union(["AllocateIncarnation", "SetNodeAddress", "SetNodeVersion"])
+            .union(["SetNodeAddress", "SetNodeVersion"])
         #expect(Self.commands(of: Self.operator) == operators)
         #expect(Self.queries(of: nodes).count == QueryTable.queries.count)
     }

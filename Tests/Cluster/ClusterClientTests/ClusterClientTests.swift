@@ -23,14 +23,12 @@ import Wire
         operation.command is OpenSession
     }
 
-    @Test func `starting obtains an incarnation, the layout and the group table`() throws {
+    @Test func `starting obtains the layout and the group table`() throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(world.client.incarnation == 1)
+        #expect(world.client.isStarted)
         #expect(world.client.layout?.version.rawValue == 1)
         #expect(world.client.dataGroups == [GroupID(1), GroupID(2)])
-        let names = try [world.client.makeChunkName(), world.client.makeChunkName()]
-        #expect(names.map(\.counter) == [0, 1] && names.map(\.incarnation) == [1, 1])
     }
 
     @Test func `tables are refreshed with one query per period`() throws {
@@ -52,17 +50,17 @@ import Wire
             }
         }
         #expect(world.simulator.run(for: .seconds(30)).ending == .timeLimit)
-        #expect(world.client.incarnation == nil)
+        #expect(!world.client.isStarted)
         #expect(world.cluster.calls.count < 2_000, "attempts are spread")
         try world.cluster.bootstrap()
-        _ = world.simulator.run(for: .seconds(1), until: { world.client.incarnation != nil })
-        #expect(world.client.incarnation == 1)
+        _ = world.simulator.run(for: .seconds(1), until: { world.client.isStarted })
+        #expect(world.client.isStarted)
     }
 
     @Test func `starting finds a leader that joined while this process was down`() throws {
         let world = try PlayedWorld(knowing: [NodeID(2), NodeID(3)])
         try world.start()
-        #expect(world.client.incarnation == 1)
+        #expect(world.client.isStarted)
         #expect(world.client.nodes.map(\.id) == FakeCluster.nodes)
     }
 
@@ -464,6 +462,22 @@ import Wire
         #expect(!client.isLive(NodeID(2)) && client.isLive(NodeID(3)))
         client.peerChanged(.up(NodeID(2)))
         #expect(client.isLive(NodeID(2)))
+    }
+
+    @Test func `two runs from one state at one time share no chunk name, session or nonce`() throws
+    {
+        var (names, numbers) = (Set<ChunkName>(), Set<UInt64?>())
+        for seed: UInt64 in [1, 2] {
+            let world = try PlayedWorld(seed: seed)
+            names.formUnion([world.client.makeChunkName(), world.client.makeChunkName()])
+            try world.start()
+            for name in ["warm", "later"] { _ = try world.createBucket(name) }
+            for identity in world.cluster.attempts(self.isCreate).map(\.command?.identity) {
+                numbers.formUnion([identity?.session.rawValue, identity?.nonce])
+            }
+        }
+        #expect(names.count == 4)
+        #expect(numbers.count == 6)
     }
 }
 

@@ -155,13 +155,13 @@ import Testing
 
     private func opened(_ first: UInt64 = 100) -> CommandWindow {
         var window = CommandWindow()
-        #expect(window.begin(in: Self.session) == .mustOpen)
-        window.opened(firstSequence: first)
+        #expect(window.begin(nonce: 0) == .mustOpen)
+        window.opened(Self.session, firstSequence: first)
         return window
     }
 
     private func begin(_ window: inout CommandWindow) throws -> CommandIdentity {
-        guard case .command(let identity) = window.begin(in: Self.session) else {
+        guard case .command(let identity) = window.begin(nonce: 0) else {
             throw Full()
         }
         return identity
@@ -171,11 +171,11 @@ import Testing
 
     @Test func `one caller opens the session while the others wait`() throws {
         var window = CommandWindow()
-        #expect(window.begin(in: Self.session) == .mustOpen)
-        #expect(window.begin(in: Self.session) == .mustWait)
+        #expect(window.begin(nonce: 0) == .mustOpen)
+        #expect(window.begin(nonce: 0) == .mustWait)
         window.openingFailed()
-        #expect(window.begin(in: Self.session) == .mustOpen)
-        window.opened(firstSequence: 5)
+        #expect(window.begin(nonce: 0) == .mustOpen)
+        window.opened(Self.session, firstSequence: 5)
         window.openingFailed()
         #expect(try self.begin(&window).sequence == 5)
     }
@@ -189,15 +189,15 @@ import Testing
             #expect(identity.firstUnacknowledged == 100)
             identities.append(identity)
         }
-        #expect(window.begin(in: Self.session) == .mustWait)
+        #expect(window.begin(nonce: 0) == .mustWait)
         window.end(identities[1])
-        #expect(window.begin(in: Self.session) == .mustWait, "the oldest is still open")
+        #expect(window.begin(nonce: 0) == .mustWait, "the oldest is still open")
         window.end(identities[0])
         let next = try self.begin(&window)
         #expect(next.sequence == 100 + UInt64(CatalogLimits.sessionWindow))
         #expect(next.firstUnacknowledged == 102)
         #expect(try self.begin(&window).firstUnacknowledged == 102)
-        #expect(window.begin(in: Self.session) == .mustWait)
+        #expect(window.begin(nonce: 0) == .mustWait)
     }
 
     @Test func `commands may end in any order, and twice`() throws {
@@ -226,7 +226,7 @@ import Testing
     @Test func `a duplicate opening does not reset a window in use`() throws {
         var window = self.opened()
         let first = try self.begin(&window)
-        window.opened(firstSequence: 100)
+        window.opened(Self.session, firstSequence: 100)
         #expect(try self.begin(&window).sequence == first.sequence + 1)
     }
 
@@ -234,20 +234,28 @@ import Testing
         var window = self.opened()
         let (first, second) = (try self.begin(&window), try self.begin(&window))
         window.sessionLost(with: first)
-        #expect(window.begin(in: Self.session) == .mustOpen)
-        window.opened(firstSequence: 1_000)
+        #expect(window.begin(nonce: 0) == .mustOpen)
+        window.opened(SessionID(8), firstSequence: 101)
         let third = try self.begin(&window)
         window.sessionLost(with: second)
         window.end(second)
         #expect(try self.begin(&window).firstUnacknowledged == third.sequence)
     }
 
-    @Test func `a number is never reused, even if the session was not really lost`() throws {
-        var window = self.opened()
-        let first = try self.begin(&window)
-        window.sessionLost(with: first)
-        #expect(window.begin(in: Self.session) == .mustOpen)
-        window.opened(firstSequence: 100)
-        #expect(try self.begin(&window).sequence == 101)
+    @Test func `a window from a memory snapshot repeats a number, then moves to a new session`()
+        throws
+    {
+        var original = self.opened()
+        var restored = original
+        guard case .command(let first) = original.begin(nonce: 1),
+            case .command(let second) = restored.begin(nonce: 2)
+        else { throw Full() }
+        #expect(first.sequence == second.sequence && first != second)
+        restored.sessionLost(with: second)
+        #expect(restored.begin(nonce: 3) == .mustOpen)
+        restored.opened(SessionID(8), firstSequence: 50)
+        #expect(
+            try self.begin(&restored)
+                == CommandIdentity(session: SessionID(8), sequence: 50, firstUnacknowledged: 50))
     }
 }

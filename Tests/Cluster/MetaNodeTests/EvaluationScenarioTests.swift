@@ -10,7 +10,7 @@ import Synchronization
 import Testing
 import Wire
 
-/// Leaders that have evaluated entries which are not committed. `AllocateIncarnation` counts, so
+/// Leaders that have evaluated entries which are not committed. `allocate` counts, so
 /// each result depends on the entry before it.
 struct EvaluationScenarioTests {
     private final class Results: Sendable {
@@ -39,11 +39,18 @@ struct EvaluationScenarioTests {
         return try #require(leader)
     }
 
+    /// Reads the group table's version from a refusal, and increments it by starting a restore.
     private static func allocate(_ process: MetaWorld.Process) async -> UInt64? {
+        let groups = [GroupID.system, GroupID(1)].map {
+            GroupDescriptor(id: $0, voters: [NodeID(1)])
+        }
+        let read = SetGroupTable(
+            expected: 0, table: GroupTable(version: 1, dividingSlotsAmong: groups))
+        let add = RecordRestore(source: "\(process.environment.randomNumber())", isFinished: false)
         let request = ProposeRequest(
-            group: .system, commands: [CatalogCommand(AllocateIncarnation()).encoded])
-        let outcome = await process.meta.propose(request)?.outcome(of: AllocateIncarnation.self)
-        guard case .incarnation(let number) = outcome else { return nil }
+            group: .system, commands: [CatalogCommand(read).encoded, CatalogCommand(add).encoded])
+        let outcome = await process.meta.propose(request)?.outcome(of: SetGroupTable.self)
+        guard case .groupTableChanged(let number) = outcome else { return nil }
         return number
     }
 
@@ -52,7 +59,7 @@ struct EvaluationScenarioTests {
         -> UInt64
     {
         var number: UInt64?
-        try await world.waitAsync("an incarnation") {
+        try await world.waitAsync("a number") {
             number = try await world.ask(leader) { await Self.allocate($0) } ?? nil
             return number != nil
         }

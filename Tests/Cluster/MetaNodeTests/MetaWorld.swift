@@ -222,7 +222,7 @@ final class MetaWorld: Sendable {
 
     func allJoin() async throws {
         try await self.wait("all nodes join") {
-            self.machines.allSatisfy { self.process($0)?.client.incarnation != nil }
+            self.machines.allSatisfy { self.process($0)?.client.isStarted == true }
         }
     }
 

@@ -31,7 +31,7 @@ struct PlacementPlanTests {
         }
 
         func key(_ counter: UInt64) -> ChunkKey {
-            ChunkKey(slot: self.slot, name: ChunkName(incarnation: 1, counter: counter))
+            ChunkKey(slot: self.slot, name: ChunkName(high: 1, low: counter))
         }
 
         @discardableResult

@@ -13,7 +13,7 @@ import Wire
     private static let homes = [NodeID(1), NodeID(2), NodeID(3)]
 
     private static func key(_ counter: UInt64) -> ChunkKey {
-        ChunkKey(slot: Self.slot, name: ChunkName(incarnation: 1, counter: counter))
+        ChunkKey(slot: Self.slot, name: ChunkName(high: 1, low: counter))
     }
 
     /// A group that has applied these operations, an entry each, a second apart.

@@ -14,7 +14,7 @@ import Wire
 /// Garbage collection of chunks. The test acts as the edges and the stores.
 struct SweepScenarioTests {
     private static let group = GroupID(1)
-    private static let chunk = ChunkName(incarnation: 900, counter: 1)
+    private static let chunk = ChunkName(high: 900, low: 1)
 
     private static var settings: SweepSettings {
         var settings = SweepSettings()

@@ -6,7 +6,7 @@ struct DiskIndexTests {
     private static let size = 1 << 20
 
     private static func key(_ number: Int) -> BlockKey {
-        BlockKey(chunk: ChunkName(incarnation: 1, counter: UInt64(number)), block: 0)
+        BlockKey(chunk: ChunkName(high: 1, low: UInt64(number)), block: 0)
     }
 
     /// Requests blocks as a reader does, and returns how many were on disk.

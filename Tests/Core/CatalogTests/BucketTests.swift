@@ -67,7 +67,7 @@ import Testing
         #expect(try group.view.answer(.object(photos, key("a"), withManifest: true)) == .absent)
         #expect(
             try group.view.manifest(
-                ManifestID(rawValue: VersionID(index: group.index, ordinal: 2).position),
+                ManifestID(VersionID(index: group.index, ordinal: 2)),
                 in: photos) == nil)
 
         try group.send(put("a", sealedFor: new))

@@ -48,7 +48,7 @@ import Wire
             .sweepManifest(UploadTests.unreferenced),
             .deleteAccessKey(bootstrap.firstAccessKey.id),
             .setAccessKeyState(bootstrap.firstAccessKey.id, .disabled), .bootstrap(bootstrap),
-            .finishBootstrap, .registerNode(bootstrap.nodes[0]), .allocateIncarnation,
+            .finishBootstrap, .registerNode(bootstrap.nodes[0]),
             AnyCommand(SetEdgePorts(EdgePorts(http: 80, https: 443), of: bootstrap.nodes[0].id)),
             AnyCommand(SetNodeAddress("files.example.com:9201", of: bootstrap.nodes[0].id)),
             AnyCommand(SetNodeVersion(ClusterVersion(2), of: bootstrap.nodes[0].id)),
@@ -95,7 +95,7 @@ import Wire
             .uploadAlreadyCompleted(VersionID(rawValue: 8), at: Timestamp(milliseconds: 9)),
             .uploadAborted, .uploadActive, .manifestSwept(isDone: true), .bootstrapped,
             .alreadyBootstrapped(unwrap(ClusterID(bytes: Array(0..<16)))), .bootstrapFinished,
-            .nodeRegistered, .nodeIdentityUsed, .incarnation(3), .layoutSet(LayoutVersion(1)),
+            .nodeRegistered, .nodeIdentityUsed, .layoutSet(LayoutVersion(1)),
             .layoutChanged(current: LayoutVersion(2)), .groupTableSet(version: 3),
             .groupTableChanged(current: 4), .linkRevoked,
             .linkEpochRaised(VersionID(rawValue: 9)), .linkKeyAdded, .linkKeyTaken, .linkKeyRemoved,
@@ -138,7 +138,7 @@ import Wire
             .cluster,
             .tables(known: TableVersions(layout: LayoutVersion(3), groupTable: 4, nodes: 5)),
             AnyQuery(EnrollmentQuery(NodeID(9))),
-            .nodes, .groupTable, .linkKeys, .incarnation,
+            .nodes, .groupTable, .linkKeys,
             .deletions(
                 ListDeletions(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true)),
             .chunkStates([chunkKey(1), chunkKey(2)]), .revokedLinks(photos), .repairLedger,
@@ -210,7 +210,7 @@ import Wire
                     layout: bootstrap.layout, groupTable: bootstrap.groupTable,
                     nodes: ClusterTables.Nodes(version: 3, records: bootstrap.nodes))),
             .nodes(bootstrap.nodes), EnrollmentTests.answer(bootstrap.nodes[0]),
-            .groupTable(bootstrap.groupTable), .linkKeys([bootstrap.linkKey]), .incarnation(7),
+            .groupTable(bootstrap.groupTable), .linkKeys([bootstrap.linkKey]),
             .configuration([1, 2, 3]),
             .found(AnyAnswer([1, 2], to: BucketSettingQuery.self)),
             .masterKeys(MasterKeys(generation: 2, wrapping: MasterKeyTests.masterKey(1))),
@@ -375,7 +375,7 @@ import Wire
                     sha256: self.sha256, attributes: self.attributes,
                     content: ObjectContent(
                         .inline(
-                            name: ChunkName(incarnation: 1, counter: 1), sealed: self.sealed),
+                            name: ChunkName(high: 1, low: 1), sealed: self.sealed),
                         placedBy: LayoutVersion(1), sealedFor: photosVersion)))
         }
     }
@@ -430,9 +430,6 @@ import Wire
             sealedLength: 2, holders: [NodeID(4)], repair: RepairTests.repair,
             corrected: LogIndex(8))
         #expect(Hex.encode(row.encoded) == Self.goldenChunk)
-        let earlier = try ChunkRow(decoding: unwrap(Hex.decode(Self.earlierChunk)))
-        #expect(earlier.holders == [NodeID(4)] && earlier.repair == nil)
-        #expect(earlier.lifecycle == row.lifecycle && earlier.corrected == row.corrected)
         #expect(
             Hex.encode(
                 AppliedPosition(
@@ -444,9 +441,11 @@ import Wire
 
     private static let goldenEntry = [
         // format, timestamp, one command, its length
-        "04" + "0200000000000000" + "01000000" + "89000000",
+        "04" + "0200000000000000" + "01000000" + "91000000",
         // format, identity: session, sequence, first unacknowledged
         "01" + "01" + "0700000000000000" + "0500000000000000" + "0400000000000000",
+        // nonce
+        "0000000000000000",
         // put: bucket, key, size, ETag
         "06" + "06000000" + "70686f746f73" + "01000000" + "61" + "0300000000000000",
         "05000000" + "7461672d31",
@@ -464,7 +463,7 @@ import Wire
     ].joined()
 
     private static let goldenHead = [
-        "01" + "00000000000000000200010000000000" + "0300000000000000" + "01"
+        "01" + "00000000000000000200010000000000" + "03000000000000000000000000000000" + "01"
             + "00000000000000000100010000000000",
         "0400000000000000" + "0500000000000000" + "01000000" + "65" + "00" + "00000000",
         "00" + "00000000" + "00000000",
@@ -480,19 +479,10 @@ import Wire
 
     private static let goldenChunk = [
         "02" + "02" + "0500000000000000" + "0600000000000000",
-        "02000000" + "01" + "04000000",
+        "02000000" + "00000000" + "01" + "04000000",
         // repair: since, pending copies, pending deletions, instructed at, unplaced
         "01" + "0900000000000000" + "01" + "01000000" + "01" + "02000000" + "0700000000000000"
             + "01",
-        "0800000000000000",
-        // no fingerprint
-        "00",
-    ].joined()
-
-    /// A row in format 1, with a layout and a list of suspect copies.
-    private static let earlierChunk = [
-        "01" + "02" + "0500000000000000" + "0600000000000000",
-        "02000000" + "0300000000000000" + "01" + "04000000" + "01" + "07000000",
         "0800000000000000",
         // no fingerprint
         "00",

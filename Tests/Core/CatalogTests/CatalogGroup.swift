@@ -194,7 +194,7 @@ func create(_ name: BucketName, owner: OwnerID = alice) -> CreateBucket {
 
 func chunk(_ counter: UInt64, length: UInt32 = 100, holders: [NodeID] = []) -> ChunkReference {
     ChunkReference(
-        name: ChunkName(incarnation: 9, counter: counter), plainLength: length,
+        name: ChunkName(high: 9, low: counter), plainLength: length,
         sealedLength: length + 16, holders: holders)
 }
 
@@ -211,7 +211,7 @@ func put(
         PutObject(
             bucket: bucket, key: key(text), size: 3, etag: tag(name),
             content: ObjectContent(
-                .inline(name: ChunkName(incarnation: 9, counter: 1), sealed: [1, 2, 3]),
+                .inline(name: ChunkName(high: 9, low: 1), sealed: [1, 2, 3]),
                 placedBy: LayoutVersion(1), sealedFor: version),
             precondition: precondition))
 }

@@ -127,7 +127,7 @@ struct CatalogModel {
             guard let bucket = self.buckets[open.bucket] else { return .noSuchBucket }
             guard open.sealedFor == bucket.version else { return .bucketReplaced }
             let name = UploadName(
-                bucket: open.bucket, id: UploadID(rawValue: version.position))
+                bucket: open.bucket, id: UploadID(version))
             self.uploads[name] = OpenedUpload(key: open.key, isImplicit: open.isImplicit)
             self.uploadNames.append(name)
             return .uploadOpened(name.id)

@@ -43,7 +43,8 @@ import Wire
             "82" + "04000000" + "01000000" + one,
             "83" + "01000000" + one,
             "84" + one + "02000000",
-            "85" + "0500000000000000" + "01000000" + one + "feffffffffffffff" + "74000000",
+            "85" + "0500000000000000" + "01000000" + one + "feffffffffffffff" + "74000000"
+                + "00000000",
         ]
         #expect(Self.operations.map { Hex.encode($0.encoded) } == golden)
     }

@@ -26,7 +26,7 @@ import Testing
     private static let grace: Duration = .seconds(2)
 
     private func homes(of key: ChunkKey) -> [NodeID] {
-        let first = Int(key.name.counter % 5)
+        let first = Int(key.name.low % 5)
         return (0..<3).map { Self.nodes[(first + $0) % 5] }
     }
 

@@ -220,7 +220,7 @@ struct DriveFuzzer {
         else { return }
         self.uploads.append(upload)
         let content = ObjectContent(
-            .chunks([chunk(upload.id.rawValue, length: 4)]), placedBy: LayoutVersion(1),
+            .chunks([chunk(upload.id.version.position, length: 4)]), placedBy: LayoutVersion(1),
             sealedFor: self.world.sealedFor, oldestSealed: neverStale)
         let name = UploadName(bucket: self.world.drive, id: upload.id)
         try self.send([

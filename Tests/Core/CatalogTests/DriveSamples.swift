@@ -22,7 +22,7 @@ enum DriveSamples {
     }
 
     private static let small = ObjectContent(
-        .inline(name: ChunkName(incarnation: 9, counter: 1), sealed: [1, 2, 3]),
+        .inline(name: ChunkName(high: 9, low: 1), sealed: [1, 2, 3]),
         placedBy: LayoutVersion(1), sealedFor: VersionID(rawValue: 3))
     private static let content = FileContent.object(small)
 

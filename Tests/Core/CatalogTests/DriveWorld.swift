@@ -61,7 +61,7 @@ final class DriveWorld {
             NewFile(size: size, etag: tag("t\(size)")),
             .object(
                 ObjectContent(
-                    .inline(name: ChunkName(incarnation: 9, counter: 1), sealed: [1, 2, 3]),
+                    .inline(name: ChunkName(high: 9, low: 1), sealed: [1, 2, 3]),
                     placedBy: LayoutVersion(1), sealedFor: self.sealedFor)),
             to: path, in: self.drive, by: user ?? self.owner,
             missingFolders: createsParents ? .created : .refused,
@@ -82,7 +82,7 @@ final class DriveWorld {
         let file = unwrap(try self.item(path)?.file)
         let chunks = [UInt32(10), 20].map {
             ChunkReference(
-                name: ChunkName(incarnation: 99, counter: UInt64($0)), plainLength: $0,
+                name: ChunkName(high: 99, low: UInt64($0)), plainLength: $0,
                 sealedLength: $0 + 16, holders: chunk(1).holders)
         }
         let thumbnail = NewThumbnail(

@@ -24,7 +24,7 @@ import Wire
         let size = unwrap(upload.plan.size(of: number))
         let stored = [
             ChunkReference(
-                name: ChunkName(incarnation: 5, counter: upload.id.rawValue + UInt64(chunk)),
+                name: ChunkName(high: 5, low: upload.id.version.position + UInt64(chunk)),
                 plainLength: UInt32(size), sealedLength: UInt32(size) + 16, holders: [NodeID(1)])
         ]
         let put = PutPart(

@@ -187,7 +187,7 @@ private final class LargestAnswers {
     private static let lookups = """
         AccessKey AccountPolicy Applied Bucket BucketSetting Cluster Configuration
         DeduplicatedChunks Drive DriveLink EmailClaim Enrollment Favorites FileUpload GroupTable
-        Inbox Incarnation Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
+        Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }

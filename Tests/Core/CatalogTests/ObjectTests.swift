@@ -67,13 +67,13 @@ import Wire
                 headers: [ObjectHeader(name: "cache-control", value: "no-cache")],
                 metadata: [ObjectHeader(name: "mtime", value: "1.5")]),
             content: ObjectContent(
-                .inline(name: ChunkName(incarnation: 1, counter: 2), sealed: [9, 9]),
+                .inline(name: ChunkName(high: 1, low: 2), sealed: [9, 9]),
                 placedBy: LayoutVersion(1), sealedFor: photosVersion))
         let result = try group.send(.putObject(put))
         let version = VersionID(index: group.index, ordinal: 0)
         #expect(result == .stored(version, at: group.time))
         let head = ObjectHead(
-            version: version, manifest: ManifestID(rawValue: version.position),
+            version: version, manifest: ManifestID(version),
             isInline: true, sealedFor: photosVersion, size: 3, modified: group.time,
             etag: put.etag,
             sha256: put.sha256,
@@ -81,7 +81,7 @@ import Wire
         #expect(
             try group.view.answer(.object(photos, key("a"), withManifest: true))
                 == .object(
-                    head, .inline(name: ChunkName(incarnation: 1, counter: 2), sealed: [9, 9])))
+                    head, .inline(name: ChunkName(high: 1, low: 2), sealed: [9, 9])))
     }
 
     @Test func `overwriting an object releases its chunks but keeps their rows`() throws {

@@ -11,7 +11,10 @@ import Wire
         let keyBytes = "01000000" + "61"
         let golden: [(CatalogQuery, String)] = [
             (.object(photos, key("a"), withManifest: true), "01" + photosBytes + keyBytes + "01"),
-            (.manifest(photos, ManifestID(rawValue: 4)), "02" + photosBytes + "0400000000000000"),
+            (
+                .manifest(photos, ManifestID(rawValue: 4)),
+                "02" + photosBytes + "04000000000000000000000000000000"
+            ),
             (
                 AnyQuery(VersionQuery(.null, of: key("a"), in: photos, withManifest: false)),
                 "71" + photosBytes + keyBytes + String(repeating: "00", count: 16) + "00"

@@ -129,11 +129,11 @@ struct RandomOperations {
             }
         }
         // Simulate unavailable homes, which leaves the chunks for the leader to place.
-        let isAtHome = (chunks.first?.name.counter ?? 1) % 3 != 0
+        let isAtHome = (chunks.first?.name.low ?? 1) % 3 != 0
         let content = ObjectContent(
             .chunks(chunks), placedBy: isAtHome ? LayoutVersion(1) : .none,
             sealedFor: self.bucketVersion(bucket, model),
-            oldestSealed: chunks.first?.name.counter == 7 ? Self.longAgo : neverStale,
+            oldestSealed: chunks.first?.name.low == 7 ? Self.longAgo : neverStale,
             deduplication: deduplication)
         return (content, chunks.reduce(0) { $0 + UInt64($1.plainLength) })
     }

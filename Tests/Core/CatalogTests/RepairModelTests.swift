@@ -42,7 +42,7 @@ import Testing
                     // A node stays a home from one layout to the next more often than not.
                     let era = (layout + UInt64(node.rawValue)) / 5
                     return StableHash.mix(
-                        StableHash.mix(key.name.counter &+ era) &+ UInt64(node.rawValue))
+                        StableHash.mix(key.name.low &+ era) &+ UInt64(node.rawValue))
                 }
                 return rank(a) < rank(b)
             }

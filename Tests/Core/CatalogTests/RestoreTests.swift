@@ -9,30 +9,16 @@ import Wire
 @Suite struct RestoreTests {
     private static let vacate = VacateSlots(slots: photosSlots, epoch: Epoch(5))
     static let operations = [
-        AnyCommand(SeedIncarnations(random: 7)),
         AnyCommand(RecordRestore(source: "monday", isFinished: false)), AnyCommand(Self.vacate),
         AnyCommand(
             MarkDrivesRestored(in: photosSlots, at: Timestamp(milliseconds: 5), from: photos)),
     ]
     static let queries = [AnyQuery(RestoreQuery()), AnyQuery(VacancyQuery(Self.vacate))]
 
-    private func system(isSeeded: Bool = true) throws -> CatalogGroup {
+    private func system() throws -> CatalogGroup {
         let group = CatalogGroup(.system)
         try group.apply(operation: .bootstrap(try SystemTests.bootstrap()))
-        if isSeeded { _ = try group.decide(SeedIncarnations(random: .max)) }
         return group
-    }
-
-    @Test func `incarnations start at a random number, and are seeded only once`() throws {
-        let group = try self.system()
-        #expect(try group.decide(AllocateIncarnation()) == .incarnation(1 << 63))
-        _ = try group.decide(SeedIncarnations(random: 0))
-        #expect(try group.decide(AllocateIncarnation()) == .incarnation(1 << 63 + 1))
-    }
-
-    @Test func `a cluster whose incarnations count from 1 refuses a restore`() throws {
-        let record = RecordRestore(source: "monday", isFinished: false)
-        #expect(try self.system(isSeeded: false).decide(record) == .notSeeded)
     }
 
     @Test func `a repeated restore keeps its epoch, and another backup's fences it`() throws {

@@ -153,4 +153,20 @@ import Testing
         #expect(try group.view.session(SessionID(1)) == nil)
         #expect(try group.view.session(SessionID(2)) != nil)
     }
+
+    @Test(arguments: ["a", "b"])
+    func `another command under a used number is refused, even with the same bytes`(name: String)
+        throws
+    {
+        let group = try CatalogGroup.withBucket()
+        let first = group.command(delete("a"))
+        let result = try group.apply([first]).results
+        try group.send(put(name))
+        let number = unwrap(first.identity).sequence
+        let identity = CommandIdentity(
+            session: client, sequence: number, firstUnacknowledged: number, nonce: 1)
+        let other = CatalogCommand(identity: identity, operation: delete(name))
+        #expect(try group.apply([other, first]).results == [.sessionUnknown] + result)
+        #expect(try group.view.head(key(name), in: photos) != nil)
+    }
 }

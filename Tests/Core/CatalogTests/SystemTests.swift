@@ -64,7 +64,6 @@ import Wire
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
         try group.apply(operation: .bootstrap(bootstrap))
-        try group.apply(operation: .allocateIncarnation)
         let (nodes, next) = (bootstrap.nodes.map(\.id), ClusterVersion(2))
         #expect(try group.decide(RaiseClusterVersion(to: next)) == .nodesBehind(nodes))
         for node in nodes { _ = try group.decide(SetNodeVersion(next, of: node)) }
@@ -135,17 +134,6 @@ import Wire
         }
     }
 
-    @Test func `incarnations increase and never repeat`() throws {
-        let group = CatalogGroup(.system)
-        let commands = (0..<3).map { _ in CatalogCommand(operation: .allocateIncarnation) }
-        #expect(
-            try group.apply(commands).results == [
-                .incarnation(1), .incarnation(2), .incarnation(3),
-            ])
-        #expect(try group.apply(operation: .allocateIncarnation) == .incarnation(4))
-        #expect(try group.view.answer(.incarnation) == .incarnation(4))
-    }
-
     @Test func `a node ID is never reused`() throws {
         let group = CatalogGroup(.system)
         try group.apply(operation: .bootstrap(try Self.bootstrap()))
@@ -182,7 +170,7 @@ import Wire
     @Test func `a configuration is stored together with its applied position`() throws {
         let group = CatalogGroup(.system)
         #expect(try group.view.answer(.configuration) == .absent)
-        try group.apply(operation: .allocateIncarnation)
+        try group.apply(operation: .finishBootstrap)
         let before = try #require(try group.view.applied())
         let applied = try group.catalog.applyConfiguration(
             [1, 2, 3], at: before.index.next, term: before.term, reading: group.store)
@@ -233,7 +221,7 @@ import Wire
         let operations: [CatalogOperation] = [
             .setLayout(SetLayout(expected: .none, layout: bootstrap.layout)),
             .setGroupTable(SetGroupTable(expected: 0, table: bootstrap.groupTable)),
-            .registerNode(bootstrap.nodes[0]), .allocateIncarnation,
+            .registerNode(bootstrap.nodes[0]), .openSession(client),
             .createAccessKey(bootstrap.firstAccessKey),
             .deleteAccessKey(bootstrap.firstAccessKey.id),
             .setAccessKeyState(bootstrap.firstAccessKey.id, .active),
@@ -285,7 +273,7 @@ import Wire
 
     @Test func `only group 0 accepts system commands, and it refuses data commands`() throws {
         let data = try CatalogGroup.withBucket()
-        #expect(try data.apply(operation: .allocateIncarnation) == .wrongGroup)
+        #expect(try data.apply(operation: .finishBootstrap) == .wrongGroup)
         let system = CatalogGroup(.system)
         try system.open(client)
         #expect(try system.send(put("a")) == .wrongGroup)

@@ -101,7 +101,7 @@ import Testing
         }
         #expect(try !SlotMoveGroups.kinds(of: world.group).contains([0, 0x6f]))
         #expect(try world.group.manifestCount(of: world.drive) == 0)
-        let name = ChunkName(incarnation: 99, counter: 10)
+        let name = ChunkName(high: 99, low: 10)
         #expect(try world.group.view.chunk(name, in: world.drive.slot)?.lifecycle != .referenced(1))
         #expect(try world.send(store) == .fileGone)
     }

@@ -14,7 +14,7 @@ import Wire
     static func chunk(ofBlock block: UInt8) -> ChunkReference {
         let size = UInt32(Self.blockBytes)
         var chunk = ChunkReference(
-            name: ChunkName(incarnation: 77, counter: UInt64(block)), plainLength: size,
+            name: ChunkName(high: 77, low: UInt64(block)), plainLength: size,
             sealedLength: size + 16, holders: [NodeID(1)])
         chunk.block = BlockDigest(sizeBytes: size, sha256: Self.hash(block), crc32: 7)
         return chunk

@@ -9,7 +9,8 @@ import Wire
     @Test func `the encoding of upload rows is stable`() {
         let opened: [String] = [
             // format, ID, key, bucket's version, opened
-            "01", "0500000000000000", "01000000", "75", "06000000000000000000000000000000",
+            "01", "05000000000000000000000000000000", "01000000", "75",
+            "06000000000000000000000000000000",
             "0700000000000000",
             // content type, no headers, no metadata
             "01", "01000000", "74", "00000000", "00000000",
@@ -50,9 +51,9 @@ import Wire
                 "0200",
                 [
                     "01", "01000000", "0900000000000000", "0100000000000000", "64000000",
-                    "74000000", "00",
+                    "74000000", "00000000", "00",
                 ]),
-            part("0700", ["02", "0300000000000000"]),
+            part("0700", ["02", "03000000000000000000000000000000"]),
         ]
         #expect(UploadTests.parts.map { Hex.encode($0.encoded) } == expected)
     }
@@ -135,8 +136,9 @@ import Wire
         let expected: [String] = [
             // layout, bucket's version, when the oldest was sealed
             "0200000000000000", "03000000000000000000000000000000", "01", "0400000000000000",
-            // format, chunks, one: name, plain and sealed length, no holders
+            // format, chunks, one: name, plain and sealed length, checksum, no holders
             "01", "02", "01000000", "0900000000000000", "0100000000000000", "64000000", "74000000",
+            "00000000",
             "00",
             // no fingerprints, one shared chunk
             "00000000", "01000000", "0000",

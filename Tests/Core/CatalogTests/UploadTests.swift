@@ -9,7 +9,7 @@ import Wire
 @Suite struct UploadTests {
     // Fixtures.
 
-    static let upload = UploadName(bucket: photos, id: UploadID(rawValue: 262_144))
+    static let upload = UploadName(bucket: photos, id: UploadID(VersionID(position: 262_144)))
     static let unreferenced = UnreferencedManifest(
         unreferenced: Timestamp(milliseconds: 3), bucket: photos, manifest: ManifestID(rawValue: 4))
     static let opened = Upload(
@@ -381,5 +381,26 @@ import Wire
         try group.send(delete("a"))
         try group.send(delete("b"))
         #expect(try group.view.chunk(fingerprint, in: photos.slot) == nil)
+    }
+
+    @Test func `after a snapshot is restored, an earlier ID names no new upload or manifest`()
+        throws
+    {
+        var earlier: (upload: UploadID, manifest: ManifestID)?
+        for seed: UInt64 in [1, 2] {
+            let group = try CatalogGroup.withBucket()
+            group.histories = SeededGenerator(seed: seed)
+            let open = OpenUpload(bucket: photos, key: key("u"), sealedFor: photosVersion)
+            let outcome = try group.send(AnyCommand(open))?.read(as: OpenUpload.Outcome.self)
+            guard case .uploadOpened(let id) = outcome else { throw CancellationError() }
+            try group.send(put("a"))
+            if let earlier {
+                #expect(earlier.upload.version.position == id.version.position)
+                #expect(
+                    try group.view.upload(UploadName(bucket: photos, id: earlier.upload)) == nil)
+                #expect(try group.view.manifest(earlier.manifest, in: photos) == nil)
+            }
+            earlier = (id, unwrap(try group.view.head(key("a"), in: photos)).manifest)
+        }
     }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Testing
 
 @Suite struct ChunkReadTests {
-    private let name = ChunkName(incarnation: 1, counter: 2)
+    private let name = ChunkName(high: 1, low: 2)
     private let copies = [NodeID(1), NodeID(2), NodeID(3)]
 
     private func request(_ node: UInt32, _ frames: Range<Int>) -> ChunkRead.Request {

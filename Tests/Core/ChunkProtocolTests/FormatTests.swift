@@ -66,7 +66,7 @@ import Wire
 
 @Suite struct SegmentFormatTests {
     private let record = SegmentFormat.Record(
-        chunk: ChunkName(incarnation: 7, counter: 9), slot: Slot(rawValue: 0x0a0b),
+        chunk: ChunkName(high: 7, low: 9), slot: Slot(rawValue: 0x0a0b),
         storedAt: Timestamp(milliseconds: 0x0102_0304_0506),
         frames: [
             SealedFrame(sealedBytes: 65_552, checksum: 0x0102_0304),
@@ -99,8 +99,8 @@ import Wire
     private let tombstones = SegmentFormat.Tombstones(
         deletedAt: Timestamp(milliseconds: 0x0102_0304_0506),
         chunks: [
-            .init(name: ChunkName(incarnation: 7, counter: 9), slot: Slot(rawValue: 0x0a0b)),
-            .init(name: ChunkName(incarnation: 1, counter: 2), slot: Slot(rawValue: 3)),
+            .init(name: ChunkName(high: 7, low: 9), slot: Slot(rawValue: 0x0a0b)),
+            .init(name: ChunkName(high: 1, low: 2), slot: Slot(rawValue: 3)),
         ])
 
     @Test func `the encoding of tombstones is stable`() {
@@ -120,7 +120,7 @@ import Wire
             deletedAt: Timestamp(milliseconds: 4),
             chunks: (0..<count).map {
                 .init(
-                    name: ChunkName(incarnation: 1, counter: UInt64($0)),
+                    name: ChunkName(high: 1, low: UInt64($0)),
                     slot: Slot(rawValue: UInt16($0)))
             })
         let record = SegmentFormat.record(of: tombstones, segment: 5, offset: 4096)[...]
@@ -165,7 +165,7 @@ import Wire
 }
 
 @Suite struct StoreMessageTests {
-    private let name = ChunkName(incarnation: 1, counter: 2)
+    private let name = ChunkName(high: 1, low: 2)
 
     @Test func `requests round-trip through their encoding`() throws {
         let put = PutChunkRequest(

@@ -33,10 +33,11 @@ extension LeaseCache<UInt64> {
 
     /// Applies a response that continues the feed, or begins another epoch.
     fileprivate mutating func poll(
-        epoch: UInt64 = 1, dropping ids: [UInt64] = [], at second: Int = 0
+        epoch: UInt64 = 1, dropping ids: [UInt64] = [], at second: Int = 0, number: UInt64 = 0
     ) {
         let sequence = self.position.sequence + UInt64(ids.count)
         var response = FeedResponse(position: FeedPosition(epoch: epoch, sequence: sequence))
+        response.number = number
         response.hasGap = epoch != self.position.epoch
         response.dropped = ids.map { LeaseID(rawValue: $0) }
         response.confirmations = [.init(group: group, offset: .zero)]
@@ -124,6 +125,18 @@ extension LeaseCache<UInt64> {
             }
         }
         #expect(hits > 3_000)
+    }
+
+    @Test func `all leases go when the edge resumes from a memory snapshot`() throws {
+        var cache = LeaseCache<UInt64>(capacityBytes: 10)
+        cache.poll(number: 1)
+        try cache.add(1)
+        cache.poll(number: 5)
+        #expect(try cache.served() == [1])
+        cache.poll(number: 2)
+        try cache.add(2)
+        cache.poll(number: 3)
+        #expect(try cache.served() == [2])
     }
 }
 

@@ -94,7 +94,7 @@ final class RemoteFile: ChunkSource {
         var (chunks, sealed): ([ChunkReference], [ChunkName: SealedChunk]) = ([], [:])
         for start in stride(from: 0, to: bytes.count, by: chunkBytes) {
             let plain = Array(bytes[start...].prefix(chunkBytes))
-            let name = ChunkName(incarnation: number, counter: UInt64(chunks.count))
+            let name = ChunkName(high: number, low: UInt64(chunks.count))
             let chunk = SealedChunk(plain, name: name, bucketKey: key, isCompressing: false)
             sealed[name] = chunk
             chunks.append(

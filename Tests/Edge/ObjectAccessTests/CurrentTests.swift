@@ -119,4 +119,26 @@ struct CurrentTests {
             }
         }
     }
+
+    /// Without an outage, only the read index shows it. After one, the log may be as long again.
+    @Test(arguments: [false, true])
+    func `an edge that outlives a restore of its group drops what it has cached`(hasOutage: Bool)
+        throws
+    {
+        let world = try AccessWorld()
+        world.run {
+            _ = try await world.put("a", someBytes(500))
+            for _ in 0..<2 { #expect(try await world.get("a") == someBytes(500)) }
+            world.cluster.isMetadataSilent = hasOutage
+            try await world.loop.sleep(for: .seconds(2))
+            world.cluster.group = try FakeGroup(
+                buckets: FakeCluster.buckets, owner: try #require(OwnerID("owner")))
+            for _ in 0..<10 where hasOutage { try world.cluster.group.apply([]) }
+            world.cluster.isMetadataSilent = false
+            await #expect(throws: AccessError.noSuchKey) { try await world.get("a") }
+            _ = try await world.put("a", someBytes(600))
+            for _ in 0..<3 { #expect(try await world.get("a") == someBytes(600)) }
+            #expect(Self.objectQueries(world) == 3)
+        }
+    }
 }

@@ -58,7 +58,7 @@ final class FakeCluster: Peers, @unchecked Sendable {
     private(set) var operations: [CatalogOperation] = []
     /// The size of the largest request head.
     private(set) var longestHeadBytes = 0
-    let group: FakeGroup
+    var group: FakeGroup
 
     static let buckets = ["photos", "archive"].compactMap { BucketName($0) }
     static let nodes = (1...5).map { NodeID(UInt32($0)) }
@@ -242,10 +242,6 @@ extension FakeCluster {
         var results: [CommandResult] = []
         for bytes in request.commands {
             let command = try CatalogCommand(decoding: bytes)
-            if command.operation.command is AllocateIncarnation {
-                results.append(.incarnation(7))
-                continue
-            }
             if command.operation.command is CompleteUpload, self.isFullOnCompletion {
                 return PeerResponse(head: ProposeResponse.refused(.diskFull).encoded)
             }

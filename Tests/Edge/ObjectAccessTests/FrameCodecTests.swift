@@ -4,7 +4,7 @@ import Primitives
 import Testing
 
 @Suite struct FrameCodecTests {
-    private static let chunk = ChunkName(incarnation: 0x0102_0304, counter: 5)
+    private static let chunk = ChunkName(high: 0x0102_0304, low: 5)
 
     private func codec(_ keyByte: UInt8 = 7) throws -> FrameCodec {
         let key = try #require(SymmetricKey(bytes: [UInt8](repeating: keyByte, count: 32)))

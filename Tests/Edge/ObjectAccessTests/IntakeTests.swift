@@ -115,7 +115,7 @@ struct ChunkDraftTests {
         }
         #expect(draft.plainBytes == plain.count)
         #expect(draft.joined == plain)
-        let name = ChunkName(incarnation: 1, counter: 1)
+        let name = ChunkName(high: 1, low: 1)
         let key = try #require(SymmetricKey(bytes: [UInt8](repeating: 7, count: 32)))
         for isCompressing in [false, true] {
             let atHand = SealedChunk(

@@ -11,7 +11,7 @@ import Telemetry
 import Testing
 
 struct BlockCacheTests {
-    private let key = BlockKey(chunk: ChunkName(incarnation: 1, counter: 2), block: 0)
+    private let key = BlockKey(chunk: ChunkName(high: 1, low: 2), block: 0)
 
     private func cache() -> BlockCache {
         BlockCache(capacityBytes: 1 << 20, counters: ReadCounters(MetricsRegistry()))
@@ -70,7 +70,7 @@ struct BlockCacheTests {
 }
 
 struct SealedChunkTests {
-    private let name = ChunkName(incarnation: 3, counter: 4)
+    private let name = ChunkName(high: 3, low: 4)
 
     private func key(_ byte: UInt8 = 1) throws -> SymmetricKey {
         try #require(SymmetricKey(bytes: [UInt8](repeating: byte, count: 32)))
@@ -122,7 +122,7 @@ struct SealedChunkTests {
             }
         }
         let first = Array(chunk.joined[chunk.frames.sealedRange(ofFrames: 0..<1)])
-        let other = ChunkName(incarnation: 3, counter: 5)
+        let other = ChunkName(high: 3, low: 5)
         for (frames, name, key) in [
             (1..<2, self.name, try self.key()), (0..<1, other, try self.key()),
             (0..<1, self.name, try self.key(2)), (0..<2, self.name, try self.key()),

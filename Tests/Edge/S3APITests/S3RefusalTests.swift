@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test func `an error document names what failed, escaped`() {
-        let id = RequestID(incarnation: 0xab, count: 31, node: NodeID(3))
+        let id = RequestID(process: 0xab, count: 31, node: NodeID(3))
         let document = S3Refusal(.noSuchKey).document(
             resource: Array("/photos/a&b<c>.jpg".utf8)[...], id: id)
         #expect(

@@ -127,7 +127,7 @@ import Testing
 
     /// Clients of earlier releases read these bytes.
     @Test func `an error document matches the golden response`() {
-        let id = RequestID(incarnation: 0xab, count: 31, node: NodeID(3))
+        let id = RequestID(process: 0xab, count: 31, node: NodeID(3))
         let document = LinkErrorDocument.write(
             Refusal(of: LinkRefusal.expired(atSeconds: 1_369_353_600)),
             resource: Array("/f/photos/a&b".utf8)[...], id: id)

@@ -20,7 +20,7 @@ import Testing
         return disk
     }
 
-    private var ours: String { "cluster \(Hex.encode(Self.clusterBytes)) node 1" }
+    private var ours: String { "cluster \(Hex.encode(Self.clusterBytes)) node 1 format 2" }
 
     private func withParts() throws -> DataDirectory {
         DataDirectory(
@@ -108,7 +108,7 @@ import Testing
         case gone
     }
 
-    private static let foreign = "cluster 00 node 1"
+    private static let foreign = "cluster 00 node 1 format 2"
 
     @Test(arguments: [
         // A first start, a later start, and a start after a crash between the two markers.
@@ -119,7 +119,6 @@ import Testing
         Case(nil, begun: true, .gone),
         Case(Self.foreign, begun: true, .foreign),
         Case(Self.foreign, begun: false, .foreign),
-        Case("", begun: true, .foreign),
     ])
     func `a node accepts only its own data`(given: Case) throws {
         let disk = try self.disk()
@@ -223,5 +222,17 @@ import Testing
     @Test(arguments: ["", "the disk is on fire", "open", "open\n-", "open\nsoon\nwhy"])
     func `an unrecognized record counts as an open failure`(text: String) {
         #expect(DiskFailureRecord(text: text) == DiskFailureRecord(.open, reason: text))
+    }
+
+    @Test(arguments: ["", " format 3"])
+    func `a directory in another format is refused and left unchanged`(format: String) throws {
+        let disk = try self.disk()
+        let marker = Array("cluster \(Hex.encode(Self.clusterBytes)) node 1\(format)".utf8)
+        try disk.files.makeDirectory("/data")
+        try disk.files.replace("/data/node", with: marker)
+        let error = #expect(throws: NodeError.self) { try self.directory().claim(disk.files) }
+        #expect(error?.description == DirectoryFormat.refusal(of: "/data"))
+        #expect(try disk.files.list("/data") == ["node"])
+        #expect(try disk.files.contents(of: "/data/node") == marker)
     }
 }

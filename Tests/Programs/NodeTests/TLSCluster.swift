@@ -130,7 +130,7 @@ final class TLSCluster {
             }
         }
         let haveJoined = self.wait(.seconds(20)) {
-            numbers.allSatisfy { self.nodes[$0].map { $0.cluster.incarnation != nil } ?? true }
+            numbers.allSatisfy { self.nodes[$0].map { $0.cluster.isStarted } ?? true }
         }
         try #require(haveJoined == expected, "nodes \(numbers)")
     }

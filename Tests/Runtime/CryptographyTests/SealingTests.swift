@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct SealingTests {
     private static let bucketKey = SymmetricKey(bytes: Array(0..<32))
-    private static let chunk = ChunkName(incarnation: 0x0102_0304, counter: 5)
+    private static let chunk = ChunkName(high: 0x0102_0304, low: 5)
 
     private func sealing(of chunk: ChunkName = Self.chunk) throws -> FrameSealing {
         FrameSealing(bucketKey: try #require(Self.bucketKey), chunk: chunk)
@@ -24,7 +24,7 @@ import Testing
             "a039ef8ad2c9a9fb4a3f77f7c41482c737062443fd115e84bdbf677a1f49ff23"
         ),
         (
-            ChunkName(incarnation: 1 << 63, counter: .max), 0, false, [],
+            ChunkName(high: 1 << 63, low: .max), 0, false, [],
             "0c92ab7e643c203f32868b9e6a792ddc505b9c0236123bb9a3e467cb0c811152"
         ),
     ])
@@ -71,7 +71,7 @@ import Testing
         #expect(sealing.open(sealed[...], number: 1, isLast: false) == frame)
         #expect(sealing.open(sealed[...], number: 2, isLast: false) == nil)
         #expect(sealing.open(sealed[...], number: 1, isLast: true) == nil)
-        let other = ChunkName(incarnation: 0x0102_0304, counter: 6)
+        let other = ChunkName(high: 0x0102_0304, low: 6)
         #expect(try self.sealing(of: other).open(sealed[...], number: 1, isLast: false) == nil)
         let otherKey = try #require(SymmetricKey(bytes: [UInt8](repeating: 1, count: 32)))
         let otherBucket = FrameSealing(bucketKey: otherKey, chunk: Self.chunk)

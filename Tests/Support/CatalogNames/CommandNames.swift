@@ -65,7 +65,6 @@ extension AnyCommand {
     package static func bootstrap(_ bootstrap: Bootstrap) -> Self { Self(bootstrap) }
     package static var finishBootstrap: Self { Self(FinishBootstrap()) }
     package static func registerNode(_ record: NodeRecord) -> Self { Self(RegisterNode(record)) }
-    package static var allocateIncarnation: Self { Self(AllocateIncarnation()) }
     package static func setLayout(_ set: SetLayout) -> Self { Self(set) }
     package static func setGroupTable(_ set: SetGroupTable) -> Self { Self(set) }
     package static func moveSlots(_ move: MoveSlots) -> Self { Self(move) }
@@ -109,9 +108,6 @@ extension CommandResult {
     }
     package static func groupTableSet(version a: UInt64) -> Self {
         Self(SetGroupTable.Outcome.groupTableSet(version: a))
-    }
-    package static func incarnation(_ a: UInt64) -> Self {
-        Self(AllocateIncarnation.Outcome.incarnation(a))
     }
     package static func layoutChanged(current a: LayoutVersion) -> Self {
         Self(FollowLayout.Outcome.layoutChanged(current: a))

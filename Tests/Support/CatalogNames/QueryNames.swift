@@ -58,7 +58,6 @@ extension AnyQuery {
     package static var nodes: Self { Self(NodesQuery()) }
     package static var groupTable: Self { Self(GroupTableQuery()) }
     package static var linkKeys: Self { Self(LinkKeysQuery()) }
-    package static var incarnation: Self { Self(IncarnationQuery()) }
 }
 
 /// Shorthands for query answers.
@@ -140,9 +139,6 @@ extension CatalogAnswer {
     }
     package static func linkKeys(_ answer: [LinkKey]) -> Self {
         .found(AnyAnswer(answer, to: LinkKeysQuery.self))
-    }
-    package static func incarnation(_ answer: UInt64) -> Self {
-        .found(AnyAnswer(answer, to: IncarnationQuery.self))
     }
     package static func object(_ head: ObjectHead, _ manifest: Manifest?) -> Self {
         .found(AnyAnswer(FoundObject(head, manifest), to: ObjectQuery.self))

@@ -122,7 +122,7 @@ struct DamageScenarioTests {
         guard let node = testbed.cluster.node(on: machine), let meta = node.meta else {
             return false
         }
-        return node.cluster.incarnation != nil && meta.counters.logsRecovering.value == 0
+        return node.cluster.isStarted && meta.counters.logsRecovering.value == 0
     }
 
     private static func damages(_ machine: SimulatedNode, in testbed: Testbed) throws -> UInt64 {

@@ -72,8 +72,7 @@ struct StolenIdentityTests {
             let store = Caller(NodeID(4), roles: .store)
             let kinds = CallTable.kinds.filter { !CallTable.allows(kind: $0, from: store) }
             let commands = CommandTable.commands.filter {
-                $0.rules.proposer != nil && $0 != AllocateIncarnation.self
-                    && $0 != ReportBadCopy.self
+                $0.rules.proposer != nil && $0 != ReportBadCopy.self
             }
             let attempts =
                 (kinds + [0x01ff]).map { PeerRequest(kind: $0, head: []) }

@@ -75,7 +75,7 @@ struct UpgradeScenarioTests {
             cluster.install(Self.old, on: last)
             cluster.restart(last)
             try await testbed.wait("it stops") { testbed in
-                #expect(testbed.cluster.node(on: last)?.cluster.incarnation == nil)
+                #expect(testbed.cluster.node(on: last)?.cluster.isStarted != true)
                 return !last.isRunning
             }
             #expect(last.terminations.last?.reason.contains("supports only") == true)

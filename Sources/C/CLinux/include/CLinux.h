@@ -182,7 +182,12 @@ bool holdfast_is_writable(int descriptor);
 
 // --- System
 
-/// Fills the buffer with cryptographically secure random bytes (getrandom(2)).
+/// Fills the buffer with SHAKE256 (FIPS 202) of a 32-byte key and a cycle count.
+int holdfast_mix_random(
+    const uint8_t *_Nonnull key, uint64_t cycles, void *_Nonnull bytes, size_t count);
+
+/// Fills the buffer with cryptographically secure random bytes. It mixes getrandom(2) with the
+/// processor's cycle counter, because the kernel's generator may repeat after a memory snapshot.
 int holdfast_random(void *_Nonnull bytes, size_t count);
 /// Returns CLOCK_BOOTTIME in nanoseconds.
 uint64_t holdfast_monotonic_time(void);

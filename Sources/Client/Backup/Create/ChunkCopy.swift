@@ -9,7 +9,7 @@ import Wire
 
 /// Copies chunks from the stores into a repository, as they are stored.
 struct ChunkCopy {
-    typealias Wanted = (key: ChunkKey, sealedBytes: UInt32)
+    typealias Wanted = (key: ChunkKey, sealedBytes: UInt32, checksum: UInt32)
 
     /// The most chunks that are fetched at once. Together they also fit into a pack.
     private static let concurrentChunks = 32
@@ -47,7 +47,7 @@ struct ChunkCopy {
                     return sizeBytes <= PackWriter.packBytes || sizeBytes == Int($0.sealedBytes)
                 }
                 rest.removeFirst(batch.count)
-                for (chunk, blob) in zip(batch, try await self.fetch(batch.map(\.key))) {
+                for (chunk, blob) in zip(batch, try await self.fetch(Array(batch))) {
                     guard let blob else {
                         left.append(chunk)
                         continue
@@ -64,11 +64,11 @@ struct ChunkCopy {
         }
     }
 
-    private mutating func fetch(_ keys: [ChunkKey]) async throws(BackupError) -> [PackWriter.Blob?]
+    private mutating func fetch(_ chunks: [Wanted]) async throws(BackupError) -> [PackWriter.Blob?]
     {
         let copy = self
-        let results = await keys.concurrentResults { key throws(BackupError) in
-            try await copy.fetch(key)
+        let results = await chunks.concurrentResults { chunk throws(BackupError) in
+            try await copy.fetch(chunk.key, checksum: chunk.checksum)
         }
         var blobs: [PackWriter.Blob?] = []
         for result in results {
@@ -86,7 +86,7 @@ struct ChunkCopy {
         var silent: [NodeID] = []
     }
 
-    private func fetch(_ key: ChunkKey) async throws(BackupError) -> Fetched {
+    private func fetch(_ key: ChunkKey, checksum: UInt32) async throws(BackupError) -> Fetched {
         let environment = self.repository.environment
         let request = PeerRequest(
             kind: StoreCallKind.copyChunk, head: CopyChunkRequest(name: key.name).encoded)
@@ -102,7 +102,7 @@ struct ChunkCopy {
                 fetched.silent.append(source)
                 continue
             }
-            guard case .found(let frames, let bad) = answer,
+            guard case .found(let frames, let bad) = answer, frames.checksum == checksum,
                 let body = reassembly.add(frames, bad: bad, body: response.body)
             else { continue }
             let content = await environment.blocking(.compute) {
@@ -113,7 +113,7 @@ struct ChunkCopy {
                 continue
             }
             fetched.blob = await PackWriter.seal(
-                content, as: BlobID(key.name), for: self.repository)
+                content, as: BlobID(key.name, checksum: checksum), for: self.repository)
             fetched.source = source
             break
         }
@@ -128,7 +128,7 @@ struct ChunkCopy {
         }
         var nodes: [NodeID] = []
         if case .present(let row) = state, !row.holders.isEmpty {
-            let turn = Int(key.name.counter % UInt64(row.holders.count))
+            let turn = Int(key.name.low % UInt64(row.holders.count))
             nodes = Array(row.holders[turn...] + row.holders[..<turn])
         }
         nodes += (self.cluster.layout?.homes(of: key.name) ?? []).filter { !nodes.contains($0) }

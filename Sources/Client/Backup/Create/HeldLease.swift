@@ -26,7 +26,7 @@ struct HeldLease: Sendable {
         try await BackupError.mapping { () async throws(ClusterError) in
             try await cluster.refreshTables(by: environment.now + Self.callTimeout)
         }
-        let holder = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let holder = environment.randomNumber()
         let lease = HeldLease(holder: holder, cluster: cluster, environment: environment)
         guard try await lease.set(.acquire, in: .system) else { throw .busy }
         let renewal = cluster.loop.spawn { await lease.keepRenewing() }

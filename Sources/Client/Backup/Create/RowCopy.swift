@@ -78,7 +78,9 @@ struct RowCopy {
         for chunk in try rows.referencedChunks()
         where view.slots.contains(where: { $0.contains(chunk.key.slot) }) {
             self.sizeBytes += UInt64(chunk.sealedBytes)
-            if !self.blobs.contains(BlobID(chunk.key.name)) { self.missingChunks.append(chunk) }
+            if !self.blobs.contains(BlobID(chunk.key.name, checksum: chunk.checksum)) {
+                self.missingChunks.append(chunk)
+            }
         }
     }
 }

@@ -81,7 +81,8 @@ package struct Repository: Sendable {
             let nonce = environment.randomBytes(MasterKey.nonceSizeBytes)
             try await repository.write(
                 "\(RepositoryFormat.keys)/\(master.id)",
-                master.wrap(key.bytes, context: Self.keyContext, nonce: nonce))
+                [RepositoryFormat.version]
+                    + master.wrap(key.bytes, context: Self.keyContext, nonce: nonce))
         }
         return repository
     }
@@ -95,11 +96,18 @@ package struct Repository: Sendable {
         guard !ids.isEmpty else { return nil }
         let held = ids.compactMap { masterKeys[$0] }
         guard !held.isEmpty else { throw .wrongMasterKeys(needed: ids.map(\.description)) }
+        var versions: [UInt8] = []
         for master in held {
-            let envelope = try await storage.read("\(directory)/\(master.id)", 0..<1024)
-            if let bytes = master.unwrap(envelope, context: Self.keyContext) {
+            let file = try await storage.read("\(directory)/\(master.id)", 0..<1024)
+            versions += file.prefix(1)
+            if file.first == RepositoryFormat.version,
+                let bytes = master.unwrap(Array(file.dropFirst()), context: Self.keyContext)
+            {
                 return SymmetricKey(bytes: bytes)
             }
+        }
+        guard versions.isEmpty || versions.contains(RepositoryFormat.version) else {
+            throw .unknownFormat(location: storage.location)
         }
         throw .damaged("\(directory)/\(held[0].id) is corrupt")
     }

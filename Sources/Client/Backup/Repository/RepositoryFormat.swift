@@ -2,13 +2,13 @@ import Cryptography
 import Primitives
 import Wire
 
-/// The files of a repository, format 1. Integers are little-endian.
+/// The files of a repository, format 2. Integers are little-endian.
 ///
-///     keys/<master key ID>          the repository's key, in a `MasterKey` envelope
+///     keys/<master key ID>          the version, then the repository's key in an envelope
 ///     packs/<random>-<header size>  a sealed header that lists the blobs, then the sealed blobs
 ///     backups/<time>                a sealed `BackupRecord`
 ///
-/// *Sealed* bytes are the version (1), a random nonce, the ciphertext and the tag of AES-256-GCM.
+/// *Sealed* bytes are the version (2), a random nonce, the ciphertext and the tag of AES-256-GCM.
 /// Their key is derived from the repository's key and their path or `BlobID`, so they don't open
 /// under another name.
 package enum RepositoryFormat {
@@ -19,7 +19,7 @@ package enum RepositoryFormat {
     /// The maximum size of a blob or of a backup's file, before compression.
     static let maxBlobBytes = 256 << 20
 
-    private static let version: UInt8 = 1
+    static let version: UInt8 = 2
     private static let headBytes = 1 + AES256GCM.nonceSizeBytes
     static let overheadBytes = Self.headBytes + AES256GCM.tagSizeBytes
 
@@ -38,14 +38,16 @@ package enum RepositoryFormat {
     }
 }
 
-/// Identifies a blob: a chunk by its name, and metadata by a keyed hash of its content.
+/// Identifies a blob: a chunk by its name and checksum, and metadata by a keyed hash.
 struct BlobID: Hashable, Sendable, CustomStringConvertible {
     private let high: UInt64
     private let low: UInt64
+    private var checksum: UInt32 = 0
     let isChunk: Bool
 
-    init(_ chunk: ChunkName) {
-        (self.high, self.low, self.isChunk) = (chunk.incarnation, chunk.counter, true)
+    init(_ chunk: ChunkName, checksum: UInt32) {
+        (self.high, self.low, self.isChunk) = (chunk.high, chunk.low, true)
+        self.checksum = checksum
     }
 
     init(hashing content: [UInt8], key: SymmetricKey) {
@@ -57,7 +59,7 @@ struct BlobID: Hashable, Sendable, CustomStringConvertible {
 
     var description: String {
         (self.isChunk ? "chunk " : "page ")
-            + "\(ChunkName(incarnation: self.high, counter: self.low))"
+            + "\(ChunkName(high: self.high, low: self.low))"
     }
 }
 
@@ -66,12 +68,14 @@ extension BlobID: WireMessage {
         writer.write(self.isChunk)
         writer.write(self.high)
         writer.write(self.low)
+        if self.isChunk { writer.write(self.checksum) }
     }
 
     init(from reader: inout ByteReader) throws(FormatError) {
         self.isChunk = try reader.readBool()
         self.high = try reader.read()
         self.low = try reader.read()
+        if self.isChunk { self.checksum = try reader.read() }
     }
 }
 

@@ -84,7 +84,7 @@ package struct RepositoryPrune {
                     for page in pages.covering(BackupRows.chunks)
                     where pagesRead.insert(page.digest).inserted {
                         let chunks = try await blobs.rows(of: page).referencedChunks()
-                        needed.formUnion(chunks.map { BlobID($0.key.name) })
+                        needed.formUnion(chunks.map { BlobID($0.key.name, checksum: $0.checksum) })
                     }
                 }
             }

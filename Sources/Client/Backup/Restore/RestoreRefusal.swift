@@ -3,8 +3,6 @@ import Catalog
 /// Why a backup cannot be restored into a cluster.
 package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
     case notEmpty
-    /// See `RecordRestore.Outcome.notSeeded`.
-    case olderCluster
     /// The backup has this cluster version, which the cluster has not reached.
     case upgradeRequired(ClusterVersion)
     case slotsBusy
@@ -20,7 +18,6 @@ package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
         case .notEmpty:
             "the cluster has users, buckets or files; restore into a new one, which 'holdfast "
                 + "server --data DIR' creates in an empty directory"
-        case .olderCluster: "an earlier release created this cluster; restore into a new one"
         case .upgradeRequired(let version):
             "the backup needs cluster version \(version); upgrade this cluster first (see "
                 + "'holdfast help upgrade')"

@@ -166,9 +166,7 @@ package struct RestoreRun: Sendable {
 
     private func record(isFinished: Bool) async throws(BackupError) -> Restore {
         let record = RecordRestore(source: self.source, isFinished: isFinished)
-        if try await self.decide(record, in: .system) == .notSeeded {
-            throw .restoreRefused(.olderCluster)
-        }
+        _ = try await self.decide(record, in: .system)
         guard let restore = try await self.ask(RestoreQuery(), in: .system),
             restore.source == self.source
         else { throw .restoreRefused(.slotsBusy) }

@@ -62,9 +62,9 @@ struct RowImporter {
         switch row.content {
         case .value: break
         case .secret: size.calls += 1
-        case .chunk(_, let sealedBytes, _):
+        case .chunk(_, let chunk, _):
             size.calls += 1
-            size.chunkBytes += sealedBytes
+            size.chunkBytes += Int(chunk.sealedLength)
         }
         self.targets[place].size = size
         self.targets[place].rows.append(row)
@@ -138,8 +138,8 @@ extension RestoreRun {
         case .secret(let secret, let value):
             let envelope = try await self.rewrap(secret)
             return (value(envelope), false)
-        case .chunk(let key, _, let value):
-            let holders = try await self.store(key)
+        case .chunk(let key, let chunk, let value):
+            let holders = try await self.store(key, checksum: chunk.checksum)
             return (value(holders), holders.isEmpty)
         }
     }
@@ -159,9 +159,9 @@ extension RestoreRun {
     }
 
     /// Copies a chunk to the stores, and returns its holders: none if it is damaged and skipped.
-    private func store(_ key: ChunkKey) async throws(BackupError) -> [NodeID] {
+    private func store(_ key: ChunkKey, checksum: UInt32) async throws(BackupError) -> [NodeID] {
         let chunk: SealedChunk
-        do { chunk = try await self.reader.chunk(key.name) } catch {
+        do { chunk = try await self.reader.chunk(key.name, checksum: checksum) } catch {
             guard case .damaged = error else { throw error }
             guard self.skipsDamaged else { throw .restoreRefused(.damagedChunk("\(error)")) }
             return []

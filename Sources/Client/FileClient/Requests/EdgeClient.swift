@@ -75,7 +75,7 @@ final class EdgeClient: Sendable {
         self.http = HTTPClient(environment, loop: loop, security: security, settings: settings) {
             monitor.watch($0, to: $1)
         }
-        let seed = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let seed = environment.randomNumber()
         var generator = SeededGenerator(seed: seed)
         // Start at a random edge, so that many short-lived clients don't all use the first.
         let first = Int(generator.next() % UInt64(options.edges.count))

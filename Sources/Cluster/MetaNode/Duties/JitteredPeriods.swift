@@ -6,7 +6,7 @@ struct JitteredPeriods {
     private var generator: SeededGenerator
 
     init(_ environment: any Environment) {
-        let seed = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let seed = environment.randomNumber()
         self.generator = SeededGenerator(seed: seed)
     }
 

@@ -54,7 +54,7 @@ final class PinnedViews: Sendable {
     ) async throws(StoreError) -> ViewResponse {
         guard let state = meta.states[group] else { return .refused(.noSuchGroup) }
         if case .failure(let refusal) = await meta.readIndex(of: group) { return .refused(refusal) }
-        let id = meta.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let id = meta.environment.randomNumber()
         let (pinned, view) = try await meta.environment.blocking(.scan) {
             () throws(StoreError) -> (Pinned, GroupView) in
             let pinned = Pinned(id: id, snapshot: state.store.snapshot())

@@ -107,7 +107,7 @@ final class SnapshotSender: Sendable {
         else { return }
         driver.copying.begin(at: driver.applied)
         let id = SnapshotID(
-            self.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
+            self.environment.randomNumber())
         let checkpoint = Checkpoint(
             state: driver.state, applied: driver.applied, truncated: driver.metadata.truncated,
             tables: meta.tables, files: self.environment.files,

@@ -32,7 +32,7 @@ struct BootstrapEntry: Sendable {
     }
 
     private func proposeOnce(through meta: MetaNode) async {
-        let random = meta.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let random = meta.environment.randomNumber()
         let commands = self.operations(random: random, version: meta.settings.bootstrapVersion)
             .map { CatalogCommand(operation: $0).encoded }
         let answer = await meta.propose(ProposeRequest(group: self.group, commands: commands))
@@ -59,10 +59,9 @@ struct BootstrapEntry: Sendable {
         // group 0 need not keep them.
         guard self.group != .system else {
             return [
-                AnyCommand(self.bootstrap), AnyCommand(FinishBootstrap()),
-                // Only a cluster without incarnations takes a version without asking its nodes.
+                // Only a cluster without nodes takes a version without asking them.
                 AnyCommand(RaiseClusterVersion(to: version)),
-                AnyCommand(SeedIncarnations(random: random)),
+                AnyCommand(self.bootstrap), AnyCommand(FinishBootstrap()),
             ]
         }
         let key = self.bootstrap.firstAccessKey

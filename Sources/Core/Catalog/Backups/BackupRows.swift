@@ -9,14 +9,14 @@ package enum BackupRows {
     /// The range of the buckets' rows in the `rows` family.
     package static let buckets = KeyRange(prefix: CatalogKeys.buckets)
 
-    /// Returns the chunk and its stored size if `row` is the row of a referenced chunk.
+    /// Returns the chunk, its stored size and checksum if `row` is the row of a referenced chunk.
     package static func referencedChunk(
         _ row: KeyValue
-    ) throws(FormatError) -> (key: ChunkKey, sealedBytes: UInt32)? {
+    ) throws(FormatError) -> (key: ChunkKey, sealedBytes: UInt32, checksum: UInt32)? {
         guard row.key.first == CatalogKeys.Kind.chunk.rawValue else { return nil }
         let chunk = try ChunkRow(decoding: row.value)
         guard chunk.references > 0 else { return nil }
-        return (try CatalogKeys.chunk(ofKey: row.key), chunk.sealedLength)
+        return (try CatalogKeys.chunk(ofKey: row.key), chunk.sealedLength, chunk.checksum)
     }
 
     /// Parses a key of the `manifests` family.

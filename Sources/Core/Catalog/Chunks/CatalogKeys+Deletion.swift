@@ -13,7 +13,7 @@ extension CatalogKeys {
         let slot = Slot(rawValue: try reader.read())
         // Skip the prefix of the name's hash.
         _ = try reader.read(UInt32.self)
-        let name = ChunkName(incarnation: try reader.read(), counter: try reader.read())
+        let name = ChunkName(high: try reader.read(), low: try reader.read())
         try reader.finish()
         return ChunkKey(slot: slot, name: name)
     }
@@ -105,8 +105,8 @@ extension CatalogKeys {
 extension KeyWriter {
     fileprivate mutating func write(_ key: ChunkKey) {
         self.write(key.slot.rawValue)
-        self.write(key.name.incarnation)
-        self.write(key.name.counter)
+        self.write(key.name.high)
+        self.write(key.name.low)
     }
 }
 
@@ -114,6 +114,6 @@ extension KeyReader {
     fileprivate mutating func readChunkKey() throws(FormatError) -> ChunkKey {
         ChunkKey(
             slot: Slot(rawValue: try self.read()),
-            name: ChunkName(incarnation: try self.read(), counter: try self.read()))
+            name: ChunkName(high: try self.read(), low: try self.read()))
     }
 }

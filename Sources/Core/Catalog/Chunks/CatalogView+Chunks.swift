@@ -70,7 +70,7 @@ extension CatalogView {
                 let row = try self.chunk(place.key.name, in: place.key.slot)
             else { return (nil, place) }
             // Rotate the sources by chunk, to spread the load over all holders.
-            let turn = Int(place.key.name.counter % UInt64(max(1, row.holders.count)))
+            let turn = Int(place.key.name.low % UInt64(max(1, row.holders.count)))
             let others = (row.repair?.pendingCopies ?? []).filter { $0 != list.node }
             let copy = PendingCopy(
                 key: place.key, sealedLength: row.sealedLength,

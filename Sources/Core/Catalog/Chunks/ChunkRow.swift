@@ -21,6 +21,8 @@ package struct ChunkRow: Equatable, Sendable {
     package var lifecycle: ChunkLifecycle
     /// The stored size in bytes, or 0 if no manifest ever referenced the chunk.
     package var sealedLength: UInt32
+    /// See `ChunkReference.checksum`.
+    package var checksum: UInt32
     /// The nodes with a verified copy, in ascending order. For a marked chunk, this includes stores
     /// that merely reported one.
     package var holders: [NodeID]
@@ -34,12 +36,13 @@ package struct ChunkRow: Equatable, Sendable {
     package var fingerprint: ChunkFingerprint?
 
     package init(
-        lifecycle: ChunkLifecycle, sealedLength: UInt32, holders: [NodeID],
+        lifecycle: ChunkLifecycle, sealedLength: UInt32, checksum: UInt32 = 0, holders: [NodeID],
         repair: ChunkRepair? = nil,
         corrected: LogIndex = .zero, fingerprint: ChunkFingerprint? = nil
     ) {
         self.lifecycle = lifecycle
         self.sealedLength = sealedLength
+        self.checksum = checksum
         self.holders = holders
         self.repair = repair
         self.corrected = corrected
@@ -139,14 +142,12 @@ extension ChunkKey: WireMessage {
 
 extension ChunkRow: WireMessage {
     private static let formatVersion: UInt8 = 2
-    /// Version 1 stored a layout, the holders that weren't homes, and the nodes with suspect
-    /// copies. It doesn't list the homes, so the current ones are asked to verify their copies.
-    private static let versionWithExceptions: UInt8 = 1
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
         writer.write(self.lifecycle)
         writer.write(self.sealedLength)
+        writer.write(self.checksum)
         writer.writeNodes(self.holders)
         writer.writeOptionalMessage(self.repair)
         writer.write(self.corrected.rawValue)
@@ -154,22 +155,12 @@ extension ChunkRow: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.read(UInt8.self)
-        guard [Self.formatVersion, Self.versionWithExceptions].contains(version) else {
-            throw .unknownVersion(Int(version))
-        }
-        let lifecycle = try ChunkLifecycle(from: &reader)
-        let sealedLength = try reader.read(UInt32.self)
-        if version == Self.versionWithExceptions { _ = try reader.read(UInt64.self) }
-        let holders = try reader.readNodes(field: "holders", limit: CatalogLimits.nodesPerChunk)
-        var repair: ChunkRepair?
-        if version == Self.versionWithExceptions {
-            _ = try reader.readNodes(field: "suspects", limit: CatalogLimits.nodesPerChunk)
-        } else {
-            repair = try reader.readOptionalMessage()
-        }
+        try reader.readVersion(Self.formatVersion)
         self.init(
-            lifecycle: lifecycle, sealedLength: sealedLength, holders: holders, repair: repair,
+            lifecycle: try ChunkLifecycle(from: &reader), sealedLength: try reader.read(),
+            checksum: try reader.read(),
+            holders: try reader.readNodes(field: "holders", limit: CatalogLimits.nodesPerChunk),
+            repair: try reader.readOptionalMessage(),
             corrected: LogIndex(try reader.read()), fingerprint: try reader.readOptionalMessage())
     }
 }

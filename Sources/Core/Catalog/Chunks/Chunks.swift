@@ -24,8 +24,9 @@ struct Chunks {
             }
             switch row.lifecycle {
             case .referenced, .unreferenced:
-                // A different length means that this isn't the chunk that the edge found.
+                // A difference means that this isn't the chunk that the edge found.
                 if isShared, row.sealedLength != chunk.sealedLength { return chunk.name }
+                if row.checksum != chunk.checksum { return chunk.name }
             case .markedForDeletion, .authorised, .deleted: return chunk.name
             }
         }
@@ -62,6 +63,7 @@ struct Chunks {
         guard let before = try self.entry.view.chunk(chunk.name, in: slot) else {
             var row = ChunkRow(
                 lifecycle: .referenced(1), sealedLength: chunk.sealedLength,
+                checksum: chunk.checksum,
                 holders: Set(chunk.holders).sorted())
             // The leader's placement scan may already have passed this chunk's key.
             let followed = try self.entry.repairLedger().layout

@@ -26,11 +26,14 @@ package struct CorrectReferences: Command {
         /// The length recorded in the manifests. It is used if the chunk has no row or is marked
         /// for deletion.
         package let sealedLength: UInt32
+        /// The checksum in the manifests, which is used likewise.
+        package let checksum: UInt32
 
-        package init(key: ChunkKey, delta: Int64, sealedLength: UInt32) {
+        package init(key: ChunkKey, delta: Int64, sealedLength: UInt32, checksum: UInt32 = 0) {
             self.key = key
             self.delta = delta
             self.sealedLength = sealedLength
+            self.checksum = checksum
         }
     }
 
@@ -47,7 +50,7 @@ package struct CorrectReferences: Command {
         _ correction: Correction, to key: ChunkKey, in entry: OpenEntry
     ) throws(StoreError) -> ChunkVerdict {
         let before = try entry.view.chunk(key.name, in: key.slot)
-        var row = before ?? Self.unknownRow(sealedLength: correction.sealedLength, at: entry.now)
+        var row = before ?? Self.unknownRow(for: correction, at: entry.now)
         guard row.corrected <= self.asOf else { return .outdated }
         let (count, overflows) = Int64(clamping: row.references)
             .addingReportingOverflow(correction.delta)
@@ -65,6 +68,7 @@ package struct CorrectReferences: Command {
             row.repair = repair
             row.holders = []
             row.sealedLength = correction.sealedLength
+            row.checksum = correction.checksum
         case .authorised, .deleted: return .lost
         }
         entry.chunks.setReferences(to: UInt64(count), &row)
@@ -74,11 +78,12 @@ package struct CorrectReferences: Command {
     }
 
     /// Returns a row for a referenced chunk that had none. Its holders are unknown.
-    private static func unknownRow(sealedLength: UInt32, at time: Timestamp) -> ChunkRow {
+    private static func unknownRow(for chunk: Correction, at time: Timestamp) -> ChunkRow {
         var repair = ChunkRepair(since: time)
         repair.isUnplaced = true
         return ChunkRow(
-            lifecycle: .referenced(0), sealedLength: sealedLength, holders: [], repair: repair)
+            lifecycle: .referenced(0), sealedLength: chunk.sealedLength, checksum: chunk.checksum,
+            holders: [], repair: repair)
     }
 }
 
@@ -101,11 +106,12 @@ extension CorrectReferences.Correction: WireMessage {
         writer.write(self.key)
         writer.write(self.delta)
         writer.write(self.sealedLength)
+        writer.write(self.checksum)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             key: try ChunkKey(from: &reader), delta: try reader.read(),
-            sealedLength: try reader.read())
+            sealedLength: try reader.read(), checksum: try reader.read())
     }
 }

@@ -158,7 +158,7 @@ package struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
 
     private static func hash(of key: ChunkKey) -> UInt64 {
         StableHash.mix(
-            StableHash.mix(StableHash.mix(key.name.incarnation) &+ key.name.counter)
+            StableHash.mix(StableHash.mix(key.name.high) &+ key.name.low)
                 &+ UInt64(key.slot.rawValue))
     }
 }
@@ -198,6 +198,7 @@ package struct ReferenceTally: ReferenceCounting, Sendable {
         var referenced: Int64 = 0
         var counted: Int64 = 0
         var sealedLength: UInt32 = 0
+        var checksum: UInt32 = 0
     }
 
     /// Creates a tally for at most `limit` chunks, each of which takes about 64 bytes.
@@ -210,13 +211,14 @@ package struct ReferenceTally: ReferenceCounting, Sendable {
         self.change(ChunkKey(slot: slot, name: chunk.name)) {
             $0.referenced += 1
             $0.sealedLength = chunk.sealedLength
+            $0.checksum = chunk.checksum
         }
     }
 
     package mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) {
         self.change(key) {
             $0.counted = Int64(clamping: row.references)
-            $0.sealedLength = row.sealedLength
+            if $0.referenced == 0 { $0.sealedLength = row.sealedLength }
         }
     }
 
@@ -235,7 +237,7 @@ package struct ReferenceTally: ReferenceCounting, Sendable {
             .map { key, entry in
                 .init(
                     key: key, delta: entry.referenced - entry.counted,
-                    sealedLength: entry.sealedLength)
+                    sealedLength: entry.sealedLength, checksum: entry.checksum)
             }
     }
 }

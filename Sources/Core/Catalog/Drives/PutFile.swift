@@ -64,7 +64,7 @@ package struct PutFile: DriveCommand {
             if let chunk = try entry.chunks.markedChunk(in: content, of: self.drive.slot) {
                 return .chunkMarkedForDeletion(chunk)
             }
-            manifest = ManifestID(rawValue: entry.version.position)
+            manifest = ManifestID(entry.version)
             try entry.manifests.add(content, as: manifest, in: self.drive)
         case .upload(let id, let revision, let parts, let leftOut):
             let name = UploadName(bucket: self.drive, id: id)

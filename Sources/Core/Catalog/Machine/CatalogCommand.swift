@@ -25,11 +25,17 @@ package struct CommandIdentity: Equatable, Sendable {
     package let sequence: UInt64
     /// The lowest sequence number whose result the client still waits for.
     package let firstUnacknowledged: UInt64
+    /// Drawn at random for each command. It tells a retry from another command that repeats the
+    /// sequence number. A digest would not, since two deletions of one key have the same bytes.
+    package let nonce: UInt64
 
-    package init(session: SessionID, sequence: UInt64, firstUnacknowledged: UInt64) {
+    package init(
+        session: SessionID, sequence: UInt64, firstUnacknowledged: UInt64, nonce: UInt64 = 0
+    ) {
         self.session = session
         self.sequence = sequence
         self.firstUnacknowledged = firstUnacknowledged
+        self.nonce = nonce
     }
 }
 
@@ -67,6 +73,7 @@ extension CommandIdentity: WireMessage {
         writer.write(self.session.rawValue)
         writer.write(self.sequence)
         writer.write(self.firstUnacknowledged)
+        writer.write(self.nonce)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -77,6 +84,8 @@ extension CommandIdentity: WireMessage {
         guard first <= sequence, sequence - first < CatalogLimits.sessionWindow else {
             throw .invalid(field: "command window", offset: at)
         }
-        self.init(session: session, sequence: sequence, firstUnacknowledged: first)
+        self.init(
+            session: session, sequence: sequence, firstUnacknowledged: first,
+            nonce: try reader.read())
     }
 }

@@ -9,7 +9,6 @@ package enum CatalogKeys {
     package enum Kind: UInt8, CaseIterable {
         case applied = 0x01
         case sessionCount = 0x02
-        case incarnation = 0x03
         case cluster = 0x04
         case layout = 0x05
         case groupTable = 0x06
@@ -102,7 +101,6 @@ package enum CatalogKeys {
     /// The key of the group's encoded Raft configuration.
     static let configuration: [UInt8] = [Kind.configuration.rawValue]
     static let sessionCount: [UInt8] = [Kind.sessionCount.rawValue]
-    static let incarnation: [UInt8] = [Kind.incarnation.rawValue]
     static let cluster: [UInt8] = [Kind.cluster.rawValue]
     static let layout: [UInt8] = [Kind.layout.rawValue]
     static let groupTable: [UInt8] = [Kind.groupTable.rawValue]
@@ -219,8 +217,8 @@ package enum CatalogKeys {
         Self.key(.chunk) {
             $0.write(slot.rawValue)
             $0.write(name.partition(partitionBits: Self.ringBits).rawValue)
-            $0.write(name.incarnation)
-            $0.write(name.counter)
+            $0.write(name.high)
+            $0.write(name.low)
         }
     }
 
@@ -383,31 +381,31 @@ package enum CatalogKeys {
 
     /// Parses the bucket and upload number from the key of an upload or one of its related rows.
     package static func bucketAndNumber(ofKey key: [UInt8]) throws(FormatError) -> (
-        BucketName, UInt64
+        BucketName, UInt128
     ) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let bucket = try reader.readBucketPrefix()
-        let number = try reader.read(UInt64.self)
+        let number = try reader.read(UInt128.self)
         try reader.finish()
         return (bucket, number)
     }
 
     /// Parses the time, bucket and number from the key of a time-ordered queue entry.
     package static func queued(_ key: [UInt8]) throws(FormatError) -> (
-        Timestamp, BucketName, UInt64
+        Timestamp, BucketName, UInt128
     ) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let time = Timestamp(milliseconds: try reader.read())
         let bucket = try reader.readBucketPrefix()
-        let number = try reader.read(UInt64.self)
+        let number = try reader.read(UInt128.self)
         try reader.finish()
         return (time, bucket, number)
     }
 
     private static func key(
-        _ kind: Kind, at time: Timestamp, _ bucket: BucketName, _ number: UInt64
+        _ kind: Kind, at time: Timestamp, _ bucket: BucketName, _ number: UInt128
     ) -> [UInt8] {
         Self.key(kind) {
             $0.write(time.milliseconds)

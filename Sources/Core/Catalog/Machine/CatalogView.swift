@@ -225,11 +225,6 @@ package struct CatalogView: Sendable {
         try self.rows(KeyRange(prefix: CatalogKeys.linkKeys))
     }
 
-    /// Returns the highest incarnation allocated so far, or 0 if there is none.
-    package func maxIncarnation() throws(StoreError) -> UInt64 {
-        try self.counter(CatalogKeys.incarnation) ?? 0
-    }
-
     /// Returns the number of changes to node records, or 0 before bootstrap.
     func nodesVersion() throws(StoreError) -> UInt64 {
         try self.counter(CatalogKeys.nodesVersion) ?? 0

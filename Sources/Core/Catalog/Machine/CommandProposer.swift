@@ -49,5 +49,5 @@ extension CatalogCommand {
 }
 
 extension CommandIdentity {
-    fileprivate static let encodedBytes = 24
+    fileprivate static let encodedBytes = 32
 }

@@ -37,8 +37,8 @@ package enum CommandRefusal: Error, CommandOutcome {
     case malformed
     /// A command for group 0 was sent to a data group, or vice versa.
     case wrongGroup
-    /// The session doesn't exist, has expired, or no longer holds the command's result. The command
-    /// was not applied this time, but it may have been applied earlier.
+    /// The session doesn't exist, has expired, no longer holds the command's result, or has another
+    /// command under its number. It was not applied this time, but may have been earlier.
     case sessionUnknown
     /// The group doesn't own the slot. The epoch is the latest it knows for the slot, or 0.
     case slotNotOwned(Epoch)

@@ -57,7 +57,6 @@ package enum CommandTable {
         ExpireRows.self,
 
         // Restoring a backup.
-        SeedIncarnations.self,
         RecordRestore.self,
         VacateSlots.self,
 
@@ -150,7 +149,6 @@ package enum CommandTable {
         SetNodeAddress.self,
         SetNodeVersion.self,
         RaiseClusterVersion.self,
-        AllocateIncarnation.self,
         SetLayout.self,
         SetGroupTable.self,
         MoveSlots.self,

@@ -32,8 +32,10 @@ extension OpenEntry {
         if identity.sequence < session.firstUnused, !PlantedBug.applyRetryTwice.isPlanted {
             let key = CatalogKeys.result(of: identity.session, sequence: identity.sequence)
             if let stored = try self.view.row(CatalogFamilies.rows, key, as: StoredResult.self) {
-                if stored.sequence == identity.sequence { return .duplicate(stored.result) }
-                if stored.sequence > identity.sequence { return .refused(.sessionUnknown) }
+                if stored.sequence == identity.sequence, stored.nonce == identity.nonce {
+                    return .duplicate(stored.result)
+                }
+                if stored.sequence >= identity.sequence { return .refused(.sessionUnknown) }
             }
         }
         guard identity.sequence >= session.firstUnacknowledged else {
@@ -53,7 +55,8 @@ extension OpenEntry {
 
     func record(_ result: CommandResult, of identity: CommandIdentity) {
         let key = CatalogKeys.result(of: identity.session, sequence: identity.sequence)
-        let stored = StoredResult(sequence: identity.sequence, result: result)
+        let stored = StoredResult(
+            sequence: identity.sequence, nonce: identity.nonce, result: result)
         self.put(CatalogFamilies.rows, key, stored.row)
     }
 
@@ -147,22 +150,26 @@ struct StoredResult: WireMessage {
     private static let formatVersion: UInt8 = 1
 
     let sequence: UInt64
+    let nonce: UInt64
     let result: CommandResult
 
-    init(sequence: UInt64, result: CommandResult) {
+    init(sequence: UInt64, nonce: UInt64, result: CommandResult) {
         self.sequence = sequence
+        self.nonce = nonce
         self.result = result
     }
 
     func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
         writer.write(self.sequence)
+        writer.write(self.nonce)
         writer.writeRaw(self.result.bytes)
     }
 
     init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.sequence = try reader.read()
+        self.nonce = try reader.read()
         self.result = CommandResult(bytes: reader.readRest())
     }
 }

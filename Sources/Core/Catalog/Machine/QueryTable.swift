@@ -100,7 +100,6 @@ package enum QueryTable {
         NodesQuery.self,
         EnrollmentQuery.self,
         GroupTableQuery.self,
-        IncarnationQuery.self,
     ]
 
     /// Returns the query type with this tag, or `nil` if this release has none.

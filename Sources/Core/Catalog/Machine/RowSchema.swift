@@ -22,7 +22,7 @@ package enum RowSchema {
         var reader = KeyReader(key)
         if family.index == CatalogFamilies.manifests.index {
             _ = try reader.readBucketPrefix()
-            _ = try reader.read(UInt64.self)
+            _ = try reader.read(UInt128.self)
             return reader.readRest().isEmpty ? Manifest.self : ManifestPart.self
         }
         guard let kind = CatalogKeys.Kind(rawValue: try reader.read()) else {
@@ -57,7 +57,7 @@ package enum RowSchema {
     /// Returns `nil` for index entries, which have no value, and for values that aren't validated.
     private static func type(of kind: CatalogKeys.Kind) -> (any WireMessage.Type)? {
         switch kind {
-        case .sessionCount, .incarnation, .maxNodeID, .nodesVersion: StoredCount.self
+        case .sessionCount, .maxNodeID, .nodesVersion: StoredCount.self
         case .manifestReferences, .nullVersion, .historyID: StoredCount.self
         case .applied, .cluster, .layout, .groupTable, .masterKeys, .repairLedger, .node,
             .enrollment, .linkKey, .backupStatus, .backupLease, .session, .result, .slot,

@@ -38,6 +38,8 @@ package struct ChunkReference: Equatable, Sendable {
     package let plainLength: UInt32
     /// The stored size in bytes, after compression and encryption.
     package let sealedLength: UInt32
+    /// The checksum of the stored bytes, from those of the frames.
+    package let checksum: UInt32
     /// The nodes that held a copy when the chunk was written. The chunk's row lists the current
     /// holders; readers fetch it only if neither these nodes nor the homes have a copy.
     package internal(set) var holders: [NodeID]
@@ -45,11 +47,13 @@ package struct ChunkReference: Equatable, Sendable {
     package var block: BlockDigest?
 
     package init(
-        name: ChunkName, plainLength: UInt32, sealedLength: UInt32, holders: [NodeID] = []
+        name: ChunkName, plainLength: UInt32, sealedLength: UInt32, checksum: UInt32 = 0,
+        holders: [NodeID] = []
     ) {
         self.name = name
         self.plainLength = plainLength
         self.sealedLength = sealedLength
+        self.checksum = checksum
         self.holders = holders
     }
 }
@@ -97,6 +101,7 @@ extension ChunkReference: WireMessage {
         writer.write(self.name)
         writer.write(self.block == nil ? self.plainLength : self.plainLength | Self.hasBlock)
         writer.write(self.sealedLength)
+        writer.write(self.checksum)
         writer.writeNodes(self.holders)
         if let block { writer.write(block) }
     }
@@ -112,6 +117,7 @@ extension ChunkReference: WireMessage {
         else { throw .invalid(field: "chunk length", offset: at) }
         self.init(
             name: name, plainLength: plainLength, sealedLength: sealedLength,
+            checksum: try reader.read(),
             holders: try reader.readNodes(
                 field: "holders", limit: CatalogLimits.holdersPerReference))
         if flagged != plainLength { self.block = try BlockDigest(from: &reader) }
@@ -130,13 +136,13 @@ extension ByteReader {
 
 extension ByteWriter {
     mutating func write(_ name: ChunkName) {
-        self.write(name.incarnation)
-        self.write(name.counter)
+        self.write(name.high)
+        self.write(name.low)
     }
 }
 
 extension ChunkName {
     init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(incarnation: try reader.read(), counter: try reader.read())
+        self.init(high: try reader.read(), low: try reader.read())
     }
 }

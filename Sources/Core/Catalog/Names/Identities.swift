@@ -58,8 +58,7 @@ package struct ObjectETag: Hashable, Sendable, CustomStringConvertible {
     package var description: String { self.text }
 }
 
-/// A process's incarnation: a unique number from group 0. It is part of the names of the process's
-/// chunks, and identifies its session in each group.
+/// Identifies a process's session in a group. It is drawn at random for each session.
 package struct SessionID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible
 {
     package let rawValue: UInt64
@@ -142,8 +141,10 @@ package struct VersionID: RawRepresentable, Hashable, Comparable, Sendable, Cust
 package struct ManifestID: RawRepresentable, Hashable, Comparable, Sendable,
     CustomStringConvertible
 {
-    package let rawValue: UInt64
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
+    package let version: VersionID
+    package init(_ version: VersionID) { self.version = version }
+    package var rawValue: UInt128 { self.version.rawValue }
+    package init(rawValue: UInt128) { self.init(VersionID(rawValue: rawValue)) }
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
     package var description: String { String(self.rawValue, radix: 16) }
 }

@@ -64,7 +64,7 @@ package struct PutObject: Command {
         }
 
         let version = entry.version(in: bucket)
-        let manifest = ManifestID(rawValue: version.position)
+        let manifest = ManifestID(version)
         try entry.manifests.add(self.content, as: manifest, in: self.bucket)
         try entry.objects.supersede(current, of: self.key, in: bucket)
 

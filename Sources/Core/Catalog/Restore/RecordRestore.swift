@@ -50,8 +50,6 @@ package struct RecordRestore: Command {
         case restoreRecorded = 173
         /// A slot move is in progress, or another restore has replaced the one that is to finish.
         case slotsBusy = 174
-        /// An earlier release created the cluster, without `SeedIncarnations`.
-        case notSeeded = 175
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -60,7 +58,6 @@ package struct RecordRestore: Command {
             entry.put(CatalogFamilies.rows, Restore.key, restore.encoded)
             return .restoreRecorded
         }
-        guard try entry.view.maxIncarnation() >= SeedIncarnations.minSeed else { return .notSeeded }
         guard !self.isFinished, var table = try entry.view.groupTable(), table.moves.isEmpty else {
             return .slotsBusy
         }

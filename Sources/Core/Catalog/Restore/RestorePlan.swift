@@ -119,10 +119,11 @@ package struct RestorePlan: Sendable {
 
     private func content(of old: ChunkRow, _ key: ChunkKey) -> RestoredRow.Content? {
         guard old.references > 0 else { return nil }
-        return .chunk(key, sealedBytes: Int(old.sealedLength)) { holders in
+        return .chunk(key, old) { holders in
             // A group checks all chunks against the layout when it adopts slots.
             ChunkRow(
-                lifecycle: old.lifecycle, sealedLength: old.sealedLength, holders: holders.sorted(),
+                lifecycle: old.lifecycle, sealedLength: old.sealedLength, checksum: old.checksum,
+                holders: holders.sorted(),
                 fingerprint: old.fingerprint
             ).encoded
         }
@@ -185,7 +186,7 @@ package struct RestoredRow: Sendable {
         /// The closure returns the value, given the secret wrapped by the new master key.
         case secret(StoredSecret, @Sendable (_ envelope: [UInt8]) -> [UInt8])
         /// The closure returns the value, given the new nodes that have stored the chunk.
-        case chunk(ChunkKey, sealedBytes: Int, @Sendable (_ holders: [NodeID]) -> [UInt8])
+        case chunk(ChunkKey, ChunkRow, @Sendable (_ holders: [NodeID]) -> [UInt8])
     }
 }
 

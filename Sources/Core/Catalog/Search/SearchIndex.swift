@@ -20,7 +20,7 @@ struct SearchIndex: Sendable {
         var updated: Int64 = 0
         var taken: Int64?
         /// A file's manifest, or the change number that a folder's children are indexed up to.
-        var content: UInt64 = 0
+        var content = VersionID(position: 0)
 
         /// The parent of the root, and of items in the trash. A folder there keeps its contents.
         static let detached: Int32 = -1
@@ -97,7 +97,7 @@ struct SearchIndex: Sendable {
     private func canFollow(_ root: Item, _ row: Drive) -> Bool {
         guard let origin, let indexed = self.entries.first?.content else { return false }
         return origin.time == root.created && origin.change >= row.changeHorizon
-            && indexed <= root.change.position
+            && indexed <= root.change
     }
 
     /// Adds or updates an item's entry, and plans the scans that a changed folder needs.
@@ -117,19 +117,19 @@ struct SearchIndex: Sendable {
         entry.parent = parent
         entry.type = ItemType(of: item)
         (entry.modified, entry.updated) = (item.modified.milliseconds, item.updated.milliseconds)
-        if let manifest = item.file?.head.manifest.rawValue {
+        if let manifest = item.file?.head.manifest.version {
             if entry.content != manifest { (entry.content, entry.taken) = (manifest, nil) }
             if entry.type == .image || entry.type == .video, entry.taken == nil, !entry.needsDate {
                 entry.needsDate = true
                 self.undated.append(position)
             }
-        } else if entry.content < item.change.position {
+        } else if entry.content < item.change {
             // Tombstones are read first, since a renamed item has one too.
-            let since = VersionID(position: entry.content, history: .max)
-            for rows in entry.content == 0 ? [Scan.Rows.children] : [.changes, .tombstones] {
+            let since = VersionID(position: entry.content.position, history: .max)
+            for rows in since.position == 0 ? [Scan.Rows.children] : [.changes, .tombstones] {
                 self.scans.append(Scan(rows: rows, folder: position, since: since))
             }
-            entry.content = item.change.position
+            entry.content = item.change
         }
         self.entries[Int(position)] = entry
     }
@@ -213,7 +213,7 @@ struct SearchIndex: Sendable {
     private mutating func readDateTaken(
         at position: Int32, from drive: DriveView
     ) throws(StoreError) {
-        let manifest = ManifestID(rawValue: self.entries[Int(position)].content)
+        let manifest = ManifestID(self.entries[Int(position)].content)
         guard let row = try drive.view.thumbnails(of: manifest, in: drive.name) else {
             return self.awaitingThumbnail.append(position)
         }

@@ -4,7 +4,7 @@ internal import Wire
 
 /// Raises the cluster's version if every node supports it, whether that node is up or down.
 ///
-/// It also sets the version of a new cluster, in which no node has an incarnation yet.
+/// It also sets the version of a new cluster, which has no nodes yet.
 package struct RaiseClusterVersion: Command {
     package static let rules = CommandRules(
         tag: 241, scope: .systemGroup, proposer: .operator, isIdempotent: true)
@@ -46,8 +46,7 @@ package struct RaiseClusterVersion: Command {
         guard self.version > table.current else { return .clusterVersion(table.current) }
         let behind = try entry.view.nodes().filter(\.isPeer).map(\.id)
             .filter { table.newest(of: $0) < self.version }
-        let isNew = try entry.view.maxIncarnation() == 0
-        guard behind.isEmpty || isNew else { return .nodesBehind(behind) }
+        guard behind.isEmpty else { return .nodesBehind(behind) }
         table.current = self.version
         table.write(to: entry)
         return .clusterVersion(self.version)

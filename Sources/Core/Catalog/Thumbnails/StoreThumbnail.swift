@@ -49,7 +49,7 @@ package struct StoreThumbnail: Command {
             guard !thumbnail.content.manifest.isInline,
                 try entry.chunks.markedChunk(in: thumbnail.content, of: self.drive.slot) == nil
             else { return .thumbnailUnusable }
-            let id = ManifestID(rawValue: entry.version.position)
+            let id = ManifestID(entry.version)
             try entry.manifests.add(thumbnail.content, as: id, in: self.drive)
             head = ObjectHead(
                 version: entry.version, manifest: id, isInline: false, sealedFor: bucket.version,

@@ -110,7 +110,7 @@ package struct OpenFileUpload: SubjectCommand {
             found.missing.dropLast(), in: found.folders, by: self.subject.user)
         let target = self.plan.target(given: found.item)
         let upload = FileUpload(
-            id: UploadID(rawValue: entry.version.position), user: self.subject.user,
+            id: UploadID(entry.version), user: self.subject.user,
             item: target?.number ?? tree.allocateNumber(), isNewItem: target == nil,
             folder: (folders.last ?? parent).number, deferredFolders: later, name: name,
             plan: self.plan, base: self.base, opened: entry.now)

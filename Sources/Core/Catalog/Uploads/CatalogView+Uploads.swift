@@ -149,9 +149,9 @@ extension CatalogView {
     /// Reads a queue, scanning at most `maxReads` entries, including those in other groups' slots.
     private func queue(
         _ prefix: [UInt8], upTo time: Timestamp, limit: Int, maxReads: Int = .max
-    ) throws(StoreError) -> [(time: Timestamp, bucket: BucketName, number: UInt64)] {
+    ) throws(StoreError) -> [(time: Timestamp, bucket: BucketName, number: UInt128)] {
         let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        var found: [(time: Timestamp, bucket: BucketName, number: UInt64)] = []
+        var found: [(time: Timestamp, bucket: BucketName, number: UInt128)] = []
         for _ in 0..<maxReads {
             guard found.count < min(limit, CatalogLimits.sweepPage), let pair = try cursor.next()
             else { break }

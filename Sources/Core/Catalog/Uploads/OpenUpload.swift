@@ -42,7 +42,7 @@ package struct OpenUpload: Command {
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.bucket) else { return .noSuchBucket }
         guard self.sealedFor == bucket.version else { return .bucketReplaced }
-        let id = UploadID(rawValue: entry.version.position)
+        let id = UploadID(entry.version)
         let upload = Upload(
             id: id, key: self.key, sealedFor: self.sealedFor, opened: entry.now,
             attributes: self.attributes, checksum: self.checksum, isImplicit: self.isImplicit)

@@ -4,9 +4,11 @@ internal import Wire
 /// Identifies an upload within its bucket. The value is the version of the command that opened it,
 /// and also the ID of the manifest that holds its parts and later becomes the object's.
 package struct UploadID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
-    package let rawValue: UInt64
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
-    package var manifest: ManifestID { ManifestID(rawValue: self.rawValue) }
+    package let version: VersionID
+    package init(_ version: VersionID) { self.version = version }
+    package var rawValue: UInt128 { self.version.rawValue }
+    package init(rawValue: UInt128) { self.init(VersionID(rawValue: rawValue)) }
+    package var manifest: ManifestID { ManifestID(self.version) }
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
     package var description: String { String(self.rawValue, radix: 16) }
 }

@@ -274,7 +274,7 @@ enum UploadOperations {
     private static func name(_ request: FilesRequest) throws(Refusal) -> UploadName {
         let words = request.captures[0].split(separator: ":", omittingEmptySubsequences: false)
         guard words.count == 2, let drive = BucketName(String(words[0])),
-            let number = UInt64(words[1], radix: 16)
+            let number = UInt128(words[1], radix: 16)
         else { throw Refusal(of: DriveRefusal.noSuchUpload) }
         return UploadName(bucket: drive, id: UploadID(rawValue: number))
     }

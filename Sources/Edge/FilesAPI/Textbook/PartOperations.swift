@@ -19,7 +19,7 @@ enum PartOperations {
     }
 
     private static func id(_ document: JSONBody) throws(Refusal) -> UploadID {
-        guard let id = UInt64(try document.requiredText("uploadId"), radix: 16) else {
+        guard let id = UInt128(try document.requiredText("uploadId"), radix: 16) else {
             throw Refusal(of: DriveRefusal.noSuchUpload)
         }
         return UploadID(rawValue: id)
@@ -53,7 +53,7 @@ enum PartOperations {
 
     static func put(_ request: FilesRequest) async throws(Refusal) {
         let drive = try request.subject.user.drive
-        guard let id = UInt64(request.captures[0], radix: 16),
+        guard let id = UInt128(request.captures[0], radix: 16),
             let number = Int(request.captures[1]).flatMap({ PartNumber($0) }),
             let key = request.parameter("fileName").flatMap({ ObjectKey($0) })
         else { throw Refusal(of: DriveRefusal.noSuchUpload) }

@@ -158,6 +158,9 @@ package struct FeedResponse: Equatable, Sendable, WireMessage {
     }
 
     package var position: FeedPosition
+    /// Counts the epoch's responses to this node. If it falls, the edge has resumed from a memory
+    /// snapshot, and will never drop the leases that it issued after that was taken.
+    package var number: UInt64 = 0
     /// Whether drops are missing, because the request had another epoch or is too far behind. Only
     /// leases that were issued at `position` or later remain reusable.
     package var hasGap = false
@@ -173,6 +176,7 @@ package struct FeedResponse: Equatable, Sendable, WireMessage {
 
     package func encode(into writer: inout ByteWriter) {
         self.position.encode(into: &writer)
+        writer.write(self.number)
         writer.write(self.hasGap)
         for leases in [self.dropped, self.revoked, self.unknown] {
             writer.writeArray(leases) { $1.encode(into: &$0) }
@@ -185,6 +189,7 @@ package struct FeedResponse: Equatable, Sendable, WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.position = try FeedPosition(from: &reader)
+        self.number = try reader.read()
         self.hasGap = try reader.readBool()
         self.dropped = try reader.readArray(LeaseID.init(from:))
         self.revoked = try reader.readArray(LeaseID.init(from:))

@@ -13,6 +13,7 @@ struct LeaseIndex: Sendable {
     /// The drops that a cache node hasn't acknowledged.
     private struct Feed: Sendable {
         var sequence: UInt64 = 0
+        var responses: UInt64 = 0
         /// The last drops, which end at `sequence`.
         var dropped: [LeaseID] = []
     }
@@ -109,6 +110,8 @@ struct LeaseIndex: Sendable {
     /// Returns the drops after a position, and forgets those before it.
     mutating func feed(of node: NodeID, after known: FeedPosition) -> FeedResponse {
         var response = FeedResponse(position: self.position(of: node))
+        self.feeds[node, default: Feed()].responses += 1
+        response.number = self.feeds[node]?.responses ?? 0
         let pending = self.feeds[node]?.dropped ?? []
         let (count, isAhead) = response.position.sequence.subtractingReportingOverflow(
             known.sequence)

@@ -137,7 +137,7 @@ package struct BlockFiles: Sendable {
             let size = UInt32(fields[2])
         else { return nil }
         return DiskIndex.Entry(
-            BlockKey(chunk: ChunkName(incarnation: chunk[0], counter: chunk[1]), block: Int(block)),
+            BlockKey(chunk: ChunkName(high: chunk[0], low: chunk[1]), block: Int(block)),
             sizeBytes: Int(size), label: fields.count > 3 ? UInt64(fields[3], radix: 16) : nil)
     }
 }

@@ -29,17 +29,22 @@ final class HeadCache: Sendable {
     /// How often a group is confirmed while it serves reads with bounded staleness.
     private static let refreshAge: Duration = .milliseconds(500)
 
+    private typealias Observer = @Sendable (InvalidationUpdate, GroupID) -> Void
     private typealias RoundWaiter = UnsafeContinuation<Result<LogIndex, ClusterError>, Never>
 
     private struct Group: Sendable {
         var rounds = RequestCoalescer<RoundWaiter>()
         var source: StreamSource
-        let waiters = IndexWaiters()
+        var waiters = IndexWaiters()
         /// The ID of the task that follows the group, or 0 if there is none. Older tasks exit.
         var follower: UInt64 = 0
         var lastUsed: Instant
         var lagsUntil: Instant?
         var isRefreshing = false
+        /// The replica that answered the last poll, unless a call to it has failed since.
+        var connected: NodeID?
+        /// Whether the stream has broken off, so that the group may have been restored unnoticed.
+        var wasInterrupted = false
     }
 
     private struct State: Sendable {
@@ -47,7 +52,7 @@ final class HeadCache: Sendable {
         var groups: [GroupID: Group] = [:]
         var lastFollower: UInt64 = 0
         /// These also receive every update.
-        var observers: [@Sendable (InvalidationUpdate, GroupID) -> Void] = []
+        var observers: [Observer] = []
     }
 
     private let environment: any Environment
@@ -211,11 +216,13 @@ final class HeadCache: Sendable {
     private func runRounds(of group: GroupID) async {
         while self.state.withLock({ $0.groups[group]?.rounds.begin() ?? false }) {
             let asked = self.environment.now
+            let committed = self.state.withLock { $0.cache.committed(group) }
             let answer: Result<LogIndex, ClusterError>
             do throws(ClusterError) {
-                answer = .success(
-                    try await self.cluster.readIndex(
-                        of: group, deadline: asked + Self.roundTimeout))
+                let index = try await self.cluster.readIndex(
+                    of: group, deadline: asked + Self.roundTimeout)
+                self.forgetIfInDoubt(group, wentBack: index < committed)
+                answer = .success(index)
             } catch { answer = .failure(error) }
             let served = self.state.withLock { state -> [RoundWaiter] in
                 if case .success(let index) = answer {
@@ -225,6 +232,20 @@ final class HeadCache: Sendable {
             }
             for waiter in served { waiter.resume(returning: answer) }
         }
+    }
+
+    /// Starts over if a group may have been restored from a snapshot. Call it only when the group
+    /// has a quorum, because links are served from the cache during an outage.
+    private func forgetIfInDoubt(_ group: GroupID, wentBack: Bool) {
+        let observers: [Observer] = self.state.withLock { state in
+            guard wentBack || state.groups[group]?.wasInterrupted == true else { return [] }
+            state.cache.forget(group)
+            state.groups[group]?.wasInterrupted = false
+            state.groups[group]?.waiters = IndexWaiters()
+            self.startFollowing(group, &state)
+            return state.observers
+        }
+        for observer in observers { observer(.reset(.zero), group) }
     }
 
     /// Confirms a group in the background if that is due, so that reads with bounded staleness can
@@ -307,8 +328,16 @@ final class HeadCache: Sendable {
                 }
             } catch {
                 if case .shuttingDown = error { return self.stopFollowing(group, follower) }
+                self.state.withLock { state in
+                    guard state.groups[group]?.connected == node else { return }
+                    state.groups[group]?.connected = nil
+                    state.groups[group]?.wasInterrupted = true
+                }
             }
-            if isAnswered { continue }
+            if isAnswered {
+                self.state.withLock { $0.groups[group]?.connected = node }
+                continue
+            }
             let now = self.environment.now
             self.state.withLock { state in
                 guard state.groups[group]?.follower == follower else { return }
@@ -331,6 +360,7 @@ final class HeadCache: Sendable {
             guard var known = state.groups[group], known.follower == follower else { return nil }
             guard now - known.lastUsed < Self.idleTime else {
                 state.groups[group]?.follower = 0
+                state.groups[group]?.wasInterrupted = true
                 return nil
             }
             // The group's membership may have changed.

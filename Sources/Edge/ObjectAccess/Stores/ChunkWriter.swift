@@ -61,7 +61,8 @@ package final class ChunkWriter: Sendable {
         let stored = try await self.store(put, chunk.sealed, on: loop, deadline: deadline)
         let reference = ChunkReference(
             name: chunk.name, plainLength: UInt32(chunk.plainBytes),
-            sealedLength: UInt32(chunk.sealedBytes), holders: stored.holders)
+            sealedLength: UInt32(chunk.sealedBytes), checksum: chunk.frames.checksum,
+            holders: stored.holders)
         return (reference, stored.placedBy)
     }
 

@@ -55,7 +55,7 @@ struct BodyUpload {
             let finished = try self.finish()
             let row =
                 mayBeInline
-                ? BodyRow.inline(try self.writer.sealInline(bytes, for: self.bucket)) : .chunks([])
+                ? BodyRow.inline(self.writer.sealInline(bytes, for: self.bucket)) : .chunks([])
             return (.row(row), finished)
         }
         do throws(AccessError) {
@@ -198,7 +198,7 @@ struct BodyUpload {
     private mutating func seal(
         _ arrived: BodyIntake.Arrived, _ stated: DeclaredChunks.Arrival?
     ) async throws(AccessError) -> SealedChunk {
-        let name = try self.writer.makeChunkName()
+        let name = self.writer.cluster.makeChunkName()
         let (draft, key, before) = (arrived.draft, self.bucket.key, self.digests)
         let isCompressing = self.writer.settings.isCompressing
         let (sealed, digest, after) = await self.writer.environment.blocking(.compute) {

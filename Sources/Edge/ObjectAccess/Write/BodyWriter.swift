@@ -89,12 +89,8 @@ package struct BodyWriter: Sendable {
     }
 
     /// Seals at most `CatalogLimits.inlineBytes` for storage in a metadata row.
-    ///
-    /// - Throws: `AccessError` if no chunk name can be allocated.
-    func sealInline(
-        _ bytes: [UInt8], for bucket: OpenBucket
-    ) throws(AccessError) -> ObjectContent {
-        let name = try self.makeChunkName()
+    func sealInline(_ bytes: [UInt8], for bucket: OpenBucket) -> ObjectContent {
+        let name = self.cluster.makeChunkName()
         let sealed = FrameCodec(chunk: name, bucketKey: bucket.key)
             .sealWhole(bytes, isCompressing: self.settings.isCompressing)
         self.counters.bytesSaved.add(UInt64(bytes.count + FrameCodec.tagBytes - sealed.count))
@@ -170,7 +166,7 @@ package struct BodyWriter: Sendable {
         plain: [UInt8], _ fingerprint: ChunkFingerprint?, in bucket: OpenBucket,
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> StoredChunk {
-        let name = try self.makeChunkName()
+        let name = self.cluster.makeChunkName()
         let (key, isCompressing) = (bucket.key, self.settings.isCompressing)
         let sealed = await self.environment.blocking(.compute) {
             var draft = ChunkDraft(plain)
@@ -181,12 +177,6 @@ package struct BodyWriter: Sendable {
     }
 
     // MARK: Chunks
-
-    func makeChunkName() throws(AccessError) -> ChunkName {
-        do throws(ClusterError) { return try self.cluster.makeChunkName() } catch {
-            throw AccessError(error)
-        }
-    }
 
     /// Sends a sealed chunk to its stores.
     func store(

@@ -197,8 +197,8 @@ extension UploadID {
     var text: String { self.description }
 
     init?(text: String) {
-        guard (1...16).contains(text.utf8.count), text.utf8.first != UInt8(ascii: "+"),
-            let value = UInt64(text, radix: 16)
+        guard (1...32).contains(text.utf8.count), text.utf8.first != UInt8(ascii: "+"),
+            let value = UInt128(text, radix: 16)
         else { return nil }
         self.init(rawValue: value)
     }

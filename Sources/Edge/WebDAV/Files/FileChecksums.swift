@@ -12,7 +12,9 @@ struct FileChecksums {
             self.all.append("SHA1:\(Hex.encode(sum.value))")
         }
         // The ETag of a multipart upload is longer, and isn't the content's MD5.
-        if head.etag.text.utf8.count == 32 { self.all.append("MD5:\(head.etag.text)") }
+        if head.etag.text.utf8.count == 32, Hex.decode(head.etag.text) != nil {
+            self.all.append("MD5:\(head.etag.text)")
+        }
     }
 
     var preferred: String? { self.all.first }
