@@ -352,8 +352,9 @@ let all: [Target] = [
     tests(
         "Tests/Edge/CacheNodeTests",
         """
-        CacheNode Catalog Cryptography EdgeNode Formats Gateway HTTPSyntax HTTPTransport IORuntime
-        Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation Telemetry Wire
+        CacheNode Catalog ClusterClient Cryptography EdgeNode Formats Gateway HTTPSyntax
+        HTTPTransport IORuntime Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
+        Simulation Telemetry Wire
         """),
     tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess Primitives"),
     tests(

@@ -113,10 +113,7 @@ final class CacheResponder: HTTPResponder {
             guard self.client.origin.isRemoved else { throw .cutOff("no edge has answered yet") }
             throw Refusal(.unavailable, "This cache node was removed from the cluster")
         }
-        let isPublic =
-            PublicRequest.matches(head, hostNamesBucket: false, isForCloudFront: false)
-            || CloudFrontAPI.handles(head)
-                && PublicRequest.matches(head, hostNamesBucket: false, isForCloudFront: true)
+        let isPublic = head.isPublic
         guard isPublic || site.allowsForwarding else {
             try await self.redirect(exchange)
             return .refused

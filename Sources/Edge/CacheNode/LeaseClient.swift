@@ -6,6 +6,7 @@ import HTTPTransport
 import IORuntime
 import ObjectAccess
 import Primitives
+import SignedURLs
 
 /// Presents clients' requests to the edge, and takes in the leases that it answers with.
 final class LeaseClient: Sendable {
@@ -20,6 +21,14 @@ final class LeaseClient: Sendable {
     private static let ownHeaders = [CacheHeader.client, CacheHeader.scheme, CacheHeader.have].map {
         Array($0.lowercased().utf8)[...]
     }
+
+    /// The only headers that reach the edge if its answer may be stored for other clients. Each is
+    /// in `ReuseKey`, is evaluated anew for every response, or matters only to answers that aren't
+    /// reusable.
+    private static let sharedHeaders = """
+        accept user-agent accept-encoding origin range if-range if-match if-none-match \
+        if-modified-since if-unmodified-since sec-fetch-site x-requested-with cookie sec-fetch-mode
+        """.splitBytes(separator: " ").map { Array($0.utf8)[...] }
 
     let origin: OriginClient
     let follower: LeaseFollower
@@ -43,7 +52,8 @@ final class LeaseClient: Sendable {
         guard !self.follower.isCutOff else { throw .cutOff("no edge is reachable") }
         let head = received.head
         let label = head.method == .get ? Self.label(of: head) : nil
-        let request = try self.outgoing(received, label: label)
+        let isShared = label != nil && head.isPublic && !head.headers.contains("authorization")
+        let request = try self.outgoing(received, label: label, isShared: isShared)
         let requested = loop.now
         let response: HTTPClientResponse
         do throws(HTTPClientError) {
@@ -64,26 +74,30 @@ final class LeaseClient: Sendable {
         do throws(AccessError) { source = try self.storeContent(of: &lease, label: label) } catch {
             throw Refusal(of: error)
         }
-        self.follower.insert(lease, for: ReuseKey(head), requested: requested)
+        if isShared { self.follower.insert(lease, for: ReuseKey(head), requested: requested) }
         return .lease(lease, source)
     }
 
     /// Returns the request for the edge. It has all that the client may have signed.
-    private func outgoing(_ received: HTTPRequest, label: UInt64?) throws(Refusal)
+    private func outgoing(_ received: HTTPRequest, label: UInt64?, isShared: Bool) throws(Refusal)
         -> OutgoingRequest
     {
         let head = received.head
         // The header would be dropped, and the edge would answer for another `ReuseKey`.
-        if head.headers.text("connection")?.lowercased().contains("accept") == true {
-            throw Refusal(.invalidRequest, "The Connection header must not name Accept")
+        let options = head.headers.joined("connection") ?? []
+        let named = String(decoding: options, as: UTF8.self).lowercased().utf8
+        if isShared, Self.sharedHeaders.contains(where: { named.firstRange(of: $0) != nil }) {
+            throw Refusal(.invalidRequest, "Connection must not name an end-to-end header")
         }
-        var headers = HeaderBlock(relaying: head.headers) { !Self.ownHeaders.contains($0) }
+        var headers = HeaderBlock(relaying: head.headers) {
+            isShared ? Self.sharedHeaders.contains($0) : !Self.ownHeaders.contains($0)
+        }
         headers.addChecked(CacheHeader.client, received.clientAddress)
         headers.addChecked(CacheHeader.scheme, received.isSecure ? "https" : "http")
         if let chunk = label.flatMap(self.blocks.cachedChunk(labelled:)) {
             headers.addChecked(CacheHeader.have, "\(chunk)")
         }
-        let isUpgrade = head.headers.text("upgrade")?.lowercased() == "websocket"
+        let isUpgrade = !isShared && head.headers.text("upgrade")?.lowercased() == "websocket"
         if isUpgrade { headers.addChecked("Upgrade", "websocket") }
         guard let target = head.originForm, let host = head.host else {
             throw Refusal(.invalidRequest, "The request needs a Host header and a UTF-8 target")
@@ -122,6 +136,13 @@ final class LeaseClient: Sendable {
 }
 
 extension RequestHead {
+    /// Whether every cache node may pass the request on.
+    var isPublic: Bool {
+        PublicRequest.matches(self, hostNamesBucket: false, isForCloudFront: false)
+            || CloudFrontAPI.handles(self)
+                && PublicRequest.matches(self, hostNamesBucket: false, isForCloudFront: true)
+    }
+
     /// The path and query as sent, or `nil` if they aren't UTF-8.
     var originForm: String? {
         String(

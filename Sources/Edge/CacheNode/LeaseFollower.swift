@@ -25,7 +25,7 @@ final class LeaseFollower: Sendable {
     }
 
     private struct HitKey: Hashable, Sendable {
-        let lease: LeaseID
+        let lease: LeaseToken
         let address: String
     }
 
@@ -87,7 +87,7 @@ final class LeaseFollower: Sendable {
             if let found = state.cache.find(
                 key, client: client, at: now, maxStaleness: maxStaleness)
             {
-                self.add(1, to: HitKey(lease: found.value.id, address: client), in: &state)
+                self.add(1, to: HitKey(lease: found.value.token, address: client), in: &state)
                 return .found(found)
             }
             guard coalesces else { return .missing }
@@ -191,9 +191,9 @@ final class LeaseFollower: Sendable {
         }
         let request = FeedRequest(
             position: position,
-            active: Set(active.map(\.lease.id)).sorted { $0.rawValue < $1.rawValue },
+            active: Set(active.map(\.lease.token)).sorted { $0.id.rawValue < $1.id.rawValue },
             hits: hits.map { .init(lease: $0.key.lease, address: $0.key.address, count: $0.value) }
-                .sorted { ($0.lease.rawValue, $0.address) < ($1.lease.rawValue, $1.address) })
+                .sorted { ($0.lease.id.rawValue, $0.address) < ($1.lease.id.rawValue, $1.address) })
         let sent = self.loop.now
         guard let response = await self.send(request) else {
             self.state.withLock { state in

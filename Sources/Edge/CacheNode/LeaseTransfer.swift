@@ -133,20 +133,20 @@ final class LeaseTransfer: ChunkSource {
 
     /// Makes a call about the lease, and repeats it across a change of edge.
     private func call<Message: WireMessage, Answer: WireMessage>(
-        _ path: String, deadline: Instant, _ message: (LeaseID) -> Message
+        _ path: String, deadline: Instant, _ message: (LeaseToken) -> Message
     ) async throws(AccessError) -> Answer {
         let follower = self.client.follower
         while !follower.isCutOff {
-            let id = try await self.validLease(maxStaleness: nil, deadline: deadline).id
+            let token = try await self.validLease(maxStaleness: nil, deadline: deadline).token
             do throws(CallError) {
                 return try await self.client.origin.call(
-                    path, message(id), on: self.loop, deadline: deadline
+                    path, message(token), on: self.loop, deadline: deadline
                 ) { follower.isCutOff || Task.isCancelled }
             } catch {
                 if case .status(.gone) = error {
-                    self.leaseWasLost(id)
+                    self.leaseWasLost(token.id)
                 } else if case .status(let status) = error, !status.isTransient {
-                    follower.remove(id)
+                    follower.remove(token.id)
                     throw status == .forbidden ? .forbidden : .unreadable("\(path): \(status)")
                 }
                 try await self.pause(after: "\(path): \(error)", deadline: deadline)

@@ -1,4 +1,5 @@
 import CacheNode
+import ClusterClient
 import Formats
 import Gateway
 import HTTPSyntax
@@ -54,10 +55,26 @@ import Wire
                     expectEqual(headers(of: next), clean, "\(query) \(lines)")
                 }
             }
-            // Without its Accept header, the edge would send the file for the key of the page.
-            let smuggled = try await branch.open(
-                "GET \(link)", headers: ["Accept: text/html", "Connection: close, Accept"])
-            expectEqual(try await smuggled.read().status, 400)
+            // Without the first header, the edge would send the file for the key of the page.
+            for lines in [
+                ["Accept: text/html", "Connection: close, Accept"],
+                ["Accept: text/html", "Connection: close", "Connection: Accept"],
+                ["User-Agent: Slackbot", "Connection: close, User-Agent"],
+            ] {
+                let smuggled = try await branch.open("GET \(link)", headers: lines)
+                expectEqual(try await smuggled.read().status, 400, "\(lines)")
+            }
+            // The edge refuses this header, so the node must have removed it.
+            let unlisted = ["Content-Encoding": "evil"]
+            #expect(
+                try await !branch.ada.anonymous.request("GET \(url)", headers: unlisted).status
+                    .isSuccess)
+            branch.cache.process?.node.dropLeases()
+            try await branch.download(url, content, headers: unlisted)
+            // With `Authorization`, all headers are passed on, so the lease isn't stored.
+            branch.cache.process?.node.dropLeases()
+            try await branch.download(url, content, headers: ["Authorization": "Bearer x"])
+            #expect(try await !branch.download(url, content).hasPrefix("hit"))
         }
     }
 
@@ -185,7 +202,7 @@ import Wire
             #expect(disk.count > content.count)
             let secrets = [
                 Array(content.prefix(15)), Array(content.suffix(16)), Array("merger".utf8),
-                Array(link.utf8.suffix(16)), Array(url.utf8.suffix(16)), lease.id.encoded,
+                Array(link.utf8.suffix(16)), Array(url.utf8.suffix(16)), lease.token.secret,
                 // The encoding ends with the chunk's key.
                 Array(run.encoded.suffix(32)),
             ]
@@ -206,11 +223,61 @@ import Wire
                     #expect((400..<500).contains(response.status.rawValue), "\(method) \(target)")
                 }
             }
-            let guess = FramesRequest(0..<1, at: 0, of: LeaseID(rawValue: lease.id.rawValue ^ 1))
-            let guessed = try await Self.send(.post, CachePath.frames, guess.encoded, as: branch)
-            expectEqual(guessed.status, .gone)
             expectEqual(try await ben.get("changes?folder=ben:1").string("cursor"), before)
             #expect(cache.isReady)
+        }
+    }
+
+    @Test func `nothing that a node's identity can learn opens another request's lease`() throws {
+        try Branch.run { branch in
+            let (_, url) = try await branch.publish("private", bytes(300_000))
+            // The thief has a link of their own, and so a valid secret.
+            let ownID = try await branch.ada.expect(201, "PUT content/ada/own", body: bytes(9))
+                .string("id")
+            let ownURL = try await branch.ada.signedURL(of: ownID)
+            let victim = try ContentLease(decoding: try await Self.send(.get, url, as: branch).body)
+            func post(_ path: String, _ body: [UInt8]) async throws -> APIResponse {
+                try await Self.send(.post, path, body, as: branch)
+            }
+            var learned = try await Self.send(.get, ownURL, as: branch).body
+            let own = try ContentLease(decoding: learned).token
+            // The real node mustn't acknowledge the drop first.
+            branch.cutOff()
+            let start = try await post(
+                CachePath.feed, FeedRequest(position: FeedPosition()).encoded
+            ).body
+            try await branch.ben.expect(201, "PUT content/ben/other", body: [1])
+            let poll = FeedRequest(position: try FeedResponse(decoding: start).position)
+            let feed = try await post(CachePath.feed, poll.encoded).body
+            #expect(try FeedResponse(decoding: feed).dropped.contains(victim.id))
+            let assignment = try await post(CachePath.report, CacheReport().encoded)
+            expectEqual(assignment.status, .ok)
+            learned += start + feed + assignment.body
+            learned += try await post(CachePath.ping, []).body
+
+            // Every 16 bytes that the thief has seen are tried as the secret.
+            let seen = learned.indices.dropLast(15).map {
+                LeaseToken(victim.id, secret: Array(learned[$0..<$0 + 16]))
+            }
+            let prefix = Array(victim.token.secret.dropLast())
+            let secrets: [[UInt8]] = [[], own.secret, prefix, prefix + [~victim.token.secret[15]]]
+            let near = secrets.map { LeaseToken(victim.id, secret: $0) }
+            let guesses = seen + near
+            let hits = guesses.map { FeedRequest.Hit(lease: $0, address: "192.0.2.66", count: 1) }
+            let claim = FeedRequest(position: FeedPosition(), active: guesses, hits: hits)
+            let answer = try FeedResponse(
+                decoding: try await post(CachePath.feed, claim.encoded).body)
+            expectEqual(answer.unknown.count, guesses.count)
+            for token in near + [victim.token] {
+                let chunks = try await post(
+                    CachePath.chunks, ChunksRequest(at: 0, of: token).encoded)
+                let frames = try await post(
+                    CachePath.frames, FramesRequest(0..<1, at: 0, of: token).encoded)
+                let status: Status = token == victim.token ? .ok : .gone
+                expectEqual([chunks.status, frames.status], [status, status])
+            }
+            try await branch.ben.wait(.seconds(11))
+            #expect(try await !branch.ben.get("audit?drive=ben").text.contains("192.0.2.66"))
         }
     }
 

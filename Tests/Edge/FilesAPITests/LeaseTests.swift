@@ -194,7 +194,7 @@ extension APIClient {
             func frames(
                 _ range: Range<Int>, at position: UInt64 = 0, as node: SimulatedCache? = nil
             ) async throws -> APIResponse {
-                let request = FramesRequest(range, at: position, of: lease.id)
+                let request = FramesRequest(range, at: position, of: lease.token)
                 return try await ben.send(
                     as: node ?? cache, .post, CachePath.frames, request.encoded)
             }
@@ -223,7 +223,8 @@ extension APIClient {
             try await ben.wait(.seconds(1))
             let lease = try ContentLease(decoding: try await ben.send(as: cache, .get, target).body)
             let hits = (0..<3_000).map {
-                FeedRequest.Hit(lease: lease.id, address: "192.0.\($0 >> 8).\($0 & 255)", count: 1)
+                FeedRequest.Hit(
+                    lease: lease.token, address: "192.0.\($0 >> 8).\($0 & 255)", count: 1)
             }
             // With the lease's own read, the first part uses up the entries that name a client.
             for part in [hits[..<999], hits[999...]] {

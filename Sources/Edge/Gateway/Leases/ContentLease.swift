@@ -4,7 +4,7 @@ import Primitives
 import Signing
 import Wire
 
-/// The random number under which an edge keeps a lease. Only the node that got it can use it.
+/// The public name of a lease, by which the feed refers to it. It gives no access.
 package struct LeaseID: Hashable, Sendable, WireMessage {
     package let rawValue: UInt64
 
@@ -14,6 +14,30 @@ package struct LeaseID: Hashable, Sendable, WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.rawValue = try reader.read()
+    }
+}
+
+/// A lease's name and secret. Every use of the lease needs both, and only the answer to the request
+/// that created it carries the secret.
+package struct LeaseToken: Hashable, Sendable, WireMessage {
+    static let secretBytes = 16
+
+    package let id: LeaseID
+    package let secret: [UInt8]
+
+    package init(_ id: LeaseID, secret: [UInt8]) {
+        self.id = id
+        self.secret = secret
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.id.encode(into: &writer)
+        writer.writeBytes(self.secret)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.id = try LeaseID(from: &reader)
+        self.secret = Array(try reader.readBytes())
     }
 }
 
@@ -50,16 +74,18 @@ package struct ContentLease: Sendable {
         }
     }
 
-    package let id: LeaseID
+    package let token: LeaseToken
     package let response: ReadyResponse
     package var content: Content
     /// The terms of reuse, or `nil` if the lease serves only the request that it answers.
     package let reuse: Reuse?
+
+    package var id: LeaseID { self.token.id }
 }
 
 extension ContentLease: WireMessage {
     package func encode(into writer: inout ByteWriter) {
-        self.id.encode(into: &writer)
+        self.token.encode(into: &writer)
         self.response.encode(into: &writer)
         writer.writeOptional(self.reuse) { writer, reuse in
             writer.write(span: reuse.lifetime)
@@ -79,7 +105,7 @@ extension ContentLease: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.id = try LeaseID(from: &reader)
+        self.token = try LeaseToken(from: &reader)
         self.response = try ReadyResponse(from: &reader)
         self.reuse = try reader.readOptional { (reader) throws(FormatError) in
             Reuse(

@@ -21,12 +21,12 @@ extension CachePath {
 
 /// Asks for sealed frames of one chunk of a lease.
 package struct FramesRequest: Equatable, Sendable, WireMessage {
-    package let lease: LeaseID
+    package let lease: LeaseToken
     /// The offset of the chunk in the file.
     package let position: UInt64
     package let frames: Range<Int>
 
-    package init(_ frames: Range<Int>, at position: UInt64, of lease: LeaseID) {
+    package init(_ frames: Range<Int>, at position: UInt64, of lease: LeaseToken) {
         self.lease = lease
         self.position = position
         self.frames = frames
@@ -40,7 +40,7 @@ package struct FramesRequest: Equatable, Sendable, WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.lease = try LeaseID(from: &reader)
+        self.lease = try LeaseToken(from: &reader)
         self.position = try reader.read()
         let first = Int(try reader.read(UInt16.self))
         self.frames = first..<first + Int(try reader.read(UInt16.self))
@@ -49,10 +49,10 @@ package struct FramesRequest: Equatable, Sendable, WireMessage {
 
 /// Asks for the chunks of a lease from an offset in the file onwards.
 package struct ChunksRequest: Equatable, Sendable, WireMessage {
-    package let lease: LeaseID
+    package let lease: LeaseToken
     package let position: UInt64
 
-    package init(at position: UInt64, of lease: LeaseID) {
+    package init(at position: UInt64, of lease: LeaseToken) {
         self.lease = lease
         self.position = position
     }
@@ -63,7 +63,7 @@ package struct ChunksRequest: Equatable, Sendable, WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.lease = try LeaseID(from: &reader)
+        self.lease = try LeaseToken(from: &reader)
         self.position = try reader.read()
     }
 }
@@ -95,11 +95,11 @@ package struct FeedPosition: Equatable, Sendable, WireMessage {
 package struct FeedRequest: Equatable, Sendable, WireMessage {
     /// Requests of one client that reused a lease, for the audit log.
     package struct Hit: Equatable, Sendable {
-        package let lease: LeaseID
+        package let lease: LeaseToken
         package let address: String
         package let count: UInt32
 
-        package init(lease: LeaseID, address: String, count: UInt32) {
+        package init(lease: LeaseToken, address: String, count: UInt32) {
             self.lease = lease
             self.address = address
             self.count = count
@@ -112,10 +112,10 @@ package struct FeedRequest: Equatable, Sendable, WireMessage {
     /// The position of the last response that the cache node has applied.
     package var position: FeedPosition
     /// The leases with transfers in progress.
-    package var active: [LeaseID]
+    package var active: [LeaseToken]
     package var hits: [Hit]
 
-    package init(position: FeedPosition, active: [LeaseID] = [], hits: [Hit] = []) {
+    package init(position: FeedPosition, active: [LeaseToken] = [], hits: [Hit] = []) {
         self.position = position
         self.active = active
         self.hits = hits
@@ -133,10 +133,10 @@ package struct FeedRequest: Equatable, Sendable, WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.position = try FeedPosition(from: &reader)
-        self.active = try reader.readArray(limit: Self.maxCount, LeaseID.init(from:))
+        self.active = try reader.readArray(limit: Self.maxCount, LeaseToken.init(from:))
         self.hits = try reader.readArray(limit: Self.maxCount) { (reader) throws(FormatError) in
             Hit(
-                lease: try LeaseID(from: &reader), address: try reader.readString(limit: 64),
+                lease: try LeaseToken(from: &reader), address: try reader.readString(limit: 64),
                 count: try reader.read())
         }
     }

@@ -6,8 +6,8 @@ struct LeaseIndex: Sendable {
     enum Key: Hashable, Sendable {
         /// A lease for the edge's own clients.
         case request(ReuseKey)
-        /// A lease of a cache node.
-        case id(LeaseID, NodeID)
+        /// A lease of a cache node. It can't be found without its secret.
+        case token(LeaseToken, NodeID)
     }
 
     /// The drops that a cache node hasn't acknowledged.
@@ -67,7 +67,7 @@ struct LeaseIndex: Sendable {
         }
         switch lease.key {
         case .request: self.leases.remove(lease.key)
-        case .id(let id, let node): self.announce(id, to: node)
+        case .token(let token, let node): self.announce(token.id, to: node)
         }
     }
 

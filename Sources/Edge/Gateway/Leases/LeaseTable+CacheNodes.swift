@@ -119,9 +119,9 @@ extension LeaseTable {
 
     /// Validates a lease, and returns its chunks at an offset.
     private func run(
-        at position: UInt64, _ id: LeaseID, _ node: NodeID
+        at position: UInt64, _ token: LeaseToken, _ node: NodeID
     ) async throws(Refusal) -> (any ChunkSource, ChunkRun) {
-        guard let lease = self.transfer(id, of: node) else {
+        guard let lease = self.transfer(token, of: node) else {
             throw Refusal(Status(410), code: "unknown-lease", "The lease is unknown")
         }
         guard case .chunks(let source) = lease.content, position < lease.response.head.size else {
@@ -139,10 +139,10 @@ extension LeaseTable {
     }
 
     /// Returns a lease that is reusable or whose transfer goes on, and notes the activity.
-    private func transfer(_ id: LeaseID, of node: NodeID) -> IssuedLease? {
+    private func transfer(_ token: LeaseToken, of node: NodeID) -> IssuedLease? {
         let now = self.access.environment.now
         let (lease, isWatched) = self.state.withLock { state in
-            let lease = state.index.find(.id(id, node))
+            let lease = state.index.find(.token(token, node))
             return (lease, lease.map(state.index.isWatched) ?? false)
         }
         guard let lease else { return nil }
@@ -185,11 +185,11 @@ extension LeaseTable {
         let (loop, began) = (exchange.loop, exchange.loop.now)
         for hit in request.hits {
             guard let address = IPAddress(hit.address)?.canonicalText else { continue }
-            let lease = self.state.withLock { $0.index.find(.id(hit.lease, node)) }
+            let lease = self.state.withLock { $0.index.find(.token(hit.lease, node)) }
             guard let lease, lease.terms != nil else { continue }
             lease.audit?(exchange.auditAddress(address), hit.count, loop)
         }
-        let active = request.active.map { (id: $0, lease: self.transfer($0, of: node)) }
+        let active = request.active.map { (id: $0.id, lease: self.transfer($0, of: node)) }
         for case (let id, let lease?) in active { self.validate(lease, id, node, on: loop) }
         let (waiters, position) = self.state.withLock { state in
             let waiters = state.polls[node] ?? IndexWaiters()

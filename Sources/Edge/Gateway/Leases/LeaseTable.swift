@@ -151,9 +151,11 @@ package final class LeaseTable: Sendable {
             return try await response.send(reader, to: exchange, as: LeaseUse(.issued))
         }
         let id = LeaseID(rawValue: Self.randomNumber(self.access.environment))
+        let secret = self.access.environment.randomBytes(LeaseToken.secretBytes)
+        let token = LeaseToken(id, secret: secret)
         let content = try await self.firstContent(of: reader, settings, for: exchange)
         let path = draft.bucketPath.map { Array($0)[...] }
-        let position = self.add(.id(id, node), response, reader.content, terms, exchange) {
+        let position = self.add(.token(token, node), response, reader.content, terms, exchange) {
             await self.rules(at: path) == rules
         }
         var reuse: ContentLease.Reuse?
@@ -165,9 +167,8 @@ package final class LeaseTable: Sendable {
         self.issued.add()
         var headers = exchange.makeHeaders()
         headers.addChecked(CacheHeader.lease, "1")
-        await exchange.respond(
-            .ok, headers,
-            body: ContentLease(id: id, response: response, content: content, reuse: reuse).encoded)
+        let lease = ContentLease(token: token, response: response, content: content, reuse: reuse)
+        await exchange.respond(.ok, headers, body: lease.encoded)
     }
 
     private func rules(at bucketPath: ArraySlice<UInt8>?) async -> [CrossOriginRule] {
