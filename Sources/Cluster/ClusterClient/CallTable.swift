@@ -2,6 +2,7 @@ import Catalog
 import ChunkProtocol
 import PeerTransport
 import Primitives
+import Wire
 
 /// Who may make each call between nodes. Whatever the table doesn't list is refused.
 ///
@@ -122,6 +123,11 @@ package enum CallTable {
         // return the stored outcome of the edge's command, or take its place.
         if hasSession, !caller.hasAny(of: Self.callersByCommand[OpenSession.rules.tag]) {
             return false
+        }
+        // Only a node that reads chunks for users may report the copies of others.
+        if tag == ReportBadCopy.rules.tag, !caller.hasAny(of: [.meta, .edge, .operator]) {
+            let report = try CatalogCommand(decoding: command).operation.command as? ReportBadCopy
+            return report?.node == caller.node
         }
         switch try CatalogCommand.proposer(ofEncoded: command) {
         case .node(let node): return node == caller.node

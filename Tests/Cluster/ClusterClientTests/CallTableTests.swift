@@ -92,5 +92,17 @@ import Wire
         #expect(try !allows(own, in: session))
         #expect(try !allows(ConfirmDeletions(node: NodeID(8), chunks: [])))
         #expect(try !allows(MarkChunksForDeletion(chunks: [])))
+        let other = NodeID(8)
+        #expect(try !allows(MarkChunksForDeletion(holder: other, chunks: [])))
+        #expect(try !allows(ConfirmCopies(node: other, asOf: .zero, chunks: [])))
+        #expect(try !allows(SetNodeAddress("a:1", of: other)))
+        let chunk = try ChunkKey(decoding: Array(repeating: 0, count: 18))
+        let foreign = ReportBadCopy(chunk: chunk, node: other)
+        #expect(try allows(ReportBadCopy(chunk: chunk, node: Self.node)))
+        #expect(try !allows(foreign))
+        let edge = Caller(Self.node, roles: [.store, .edge])
+        #expect(
+            try CallTable.allows(
+                command: CatalogCommand(identity: nil, foreign).encoded, from: edge))
     }
 }
