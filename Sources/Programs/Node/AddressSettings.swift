@@ -25,6 +25,7 @@ package struct AddressSettings: Equatable, Sendable {
     var peer = Override()
     var http = Override()
     var admin = Override()
+    var adminHosts: [String] = []
 
     /// Returns the configuration to run with.
     ///

@@ -24,6 +24,9 @@ struct AdminAPI: HTTPResponder {
     let purge: @Sendable () async -> Bool
     /// The IP address of the listener.
     let host: String
+    /// The names that requests may have in `Host`. With any other, a web page could have pointed
+    /// its own domain at this port (DNS rebinding).
+    let names: EdgeHosts
     let logger: Logger
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
@@ -31,6 +34,13 @@ struct AdminAPI: HTTPResponder {
             request.head.method, String(decoding: request.head.path, as: UTF8.self)
         )
         do throws(HTTPExchangeError) {
+            // Load balancers send any host name.
+            let isProbe = path == "/healthz" || path == "/readyz"
+            guard isProbe || self.names.meaning(of: request.head.host) == .edge else {
+                let advice = "Unknown host name. Use an IP address, or add it to --admin-hosts\n"
+                return try await exchange.respond(
+                    OutgoingResponse(.forbidden), body: Array(advice.utf8))
+            }
             if method == .delete, path == "/cache" {
                 return try await exchange.respond(OutgoingResponse(self.purge(for: request)))
             }

@@ -128,7 +128,10 @@ package struct NodeSetting: Sendable {
 
     /// A comma-separated list of host names, stored in lower case.
     static func hostNames(_ name: String, _ path: Path<[String]>, _ help: String) -> Self {
-        Self(name, "NAME,…", "host names", path, help, format: { $0.joined(separator: ",") }) {
+        Self(
+            name, "NAME,…", "host names", path, help,
+            format: { $0.isEmpty ? "none" : $0.joined(separator: ",") }
+        ) {
             sources throws(SettingsError) in
             guard let found = sources.find(name) else { return nil }
             let hosts = SettingSources.list(found.value).map { $0.lowercased() }

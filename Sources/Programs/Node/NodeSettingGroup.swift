@@ -65,6 +65,9 @@ package struct NodeSettingGroup: Sendable {
             .listener(
                 "admin-listen", AddressSettings.defaultAdmin, \.addresses.admin,
                 "Metrics, health and status, without authentication."),
+            .hostNames(
+                "admin-hosts", \.addresses.adminHosts,
+                "Names of the admin port, besides IP addresses, --host and names without a dot."),
         ])
 
     private static let edge = Self(

@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import EdgeNode
 import HTTPTransport
 import IORuntime
 import MetaNode
@@ -209,8 +210,11 @@ struct NodeStartup: Sendable {
     func startAdmin(
         _ source: any AdminSource, purge: @escaping @Sendable () async -> Bool
     ) async throws(NodeError) -> HTTPServer {
+        let own = [self.configuration.admin, self.configuration.peers[self.configuration.node]]
+        let names = self.options.addresses.adminHosts + own.compactMap { $0?.host.lowercased() }
         let responder = AdminAPI(
-            source: source, purge: purge, host: self.configuration.admin.host, logger: self.logger)
+            source: source, purge: purge, host: self.configuration.admin.host,
+            names: EdgeHosts(domains: []) { names.contains($0) }, logger: self.logger)
         let admin = HTTPServer(self.environment, responder: responder)
         do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
             throw .cannotListen(option: "--admin-listen", error)

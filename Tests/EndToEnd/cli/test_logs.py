@@ -14,6 +14,25 @@ def node(tmp_path_factory):
         yield node
 
 
+def test_the_admin_port_refuses_host_names_that_a_web_page_could_own(tmp_path, monkeypatch):
+    def status(path, host):
+        request = urllib.request.Request(f"http://{node.setting(1, 'admin')}{path}", headers={"Host": host})
+        try:
+            with urllib.request.urlopen(request, timeout=10) as response:
+                return response.status
+        except urllib.error.HTTPError as error:
+            return error.code
+
+    monkeypatch.setenv("HOLDFAST_ADMIN_HOSTS", "node1.example.com")
+    with Cluster(tmp_path / "run", nodes=1) as node:
+        for host in ("10.1.2.3:9101", "[::1]:9101", "localhost", "node1:9101", "Node1.example.com.:9101"):
+            assert status("/metrics", host) == 200, host
+        for host in ("evil.test:9101", "127.0.0.1.evil.test", "localhost.evil.test", "a.node1.example.com"):
+            for path in ("/metrics", "/status", "/status/cluster", "/log-level"):
+                assert status(path, host) == 403, (host, path)
+            assert status("/healthz", host) == status("/readyz", host) == 200
+
+
 def test_the_log_level_changes_without_a_restart(node):
     def request_id():
         with pytest.raises(urllib.error.HTTPError) as refusal:
