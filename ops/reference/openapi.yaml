@@ -12,7 +12,8 @@ info:
 
     Operations marked *sensitive* return 403 with the type `reauthentication-required` if the user last entered their
     password more than ten minutes ago. Call `POST /v1/me/reauthenticate`, then retry. Sessions with a `scope`, such
-    as app passwords and those of sync clients, can't manage the account or the cluster.
+    as app passwords and those of sync clients, can't manage the account or the cluster. Whatever a user may do only as
+    an administrator is sensitive too.
 
     If the client's network has a cache node that is up, responses name its origin in `Holdfast-Cache-Node`. Download
     through it with `POST /v1/download-urls`, and never send it a session token.
@@ -468,6 +469,11 @@ paths:
   /v1/teams:
     get:
       summary: List the user's teams. Administrators see all teams
+      parameters:
+        - name: mine
+          in: query
+          schema: {type: boolean}
+          description: List only an administrator's own teams, which isn't sensitive
       responses:
         "200":
           description: The teams
@@ -562,6 +568,28 @@ paths:
       requestBody: {$ref: "#/components/requestBodies/NewDrive"}
       responses:
         "201": {$ref: "#/components/responses/Name"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/cluster/health:
+    get:
+      summary: List the failing health checks, without details. Administrators only, but not sensitive
+      responses:
+        "200":
+          description: The checks, most severe first. Without a quorum, the response is a 503 of type `no-quorum`
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [problems]
+                properties:
+                  problems:
+                    type: array
+                    items:
+                      type: object
+                      required: [severity, summary, advice]
+                      properties:
+                        severity: {type: string, enum: [warning, error]}
+                        summary: {type: string}
+                        advice: {type: string}
         default: {$ref: "#/components/responses/Problem"}
   /v1/cluster:
     get:

@@ -59,9 +59,10 @@ extension DriveAccess {
         guard !recipients.isEmpty else { throw .refused(.noSuchItem) }
         for recipient in recipients {
             let answer = AnswerShare(
-                item, by: subject.user, in: recipient == subject.user ? nil : recipient,
+                item, by: subject, in: recipient == subject.user ? nil : recipient,
                 isDeclined: isDeclined)
-            _ = try await self.submit(answer, deadline: deadline)
+            let outcome = try await self.submit(answer, deadline: deadline)
+            if outcome == .forbidden { throw .refused(.forbidden) }
         }
     }
 

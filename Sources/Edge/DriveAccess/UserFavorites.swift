@@ -48,7 +48,9 @@ package struct UserFavorites: Sendable {
     private func change(
         adding item: DriveItem?, removing removed: [DriveItem]
     ) async throws(DriveError) -> Bool {
-        let change = ChangeFavorites(of: self.subject.user, adding: item, removing: removed)
-        return try await self.drives.submit(change, deadline: self.deadline) == .favoritesChanged
+        let change = ChangeFavorites(of: self.subject, adding: item, removing: removed)
+        let outcome = try await self.drives.submit(change, deadline: self.deadline)
+        if outcome == .forbidden { throw .refused(.forbidden) }
+        return outcome == .favoritesChanged
     }
 }

@@ -100,8 +100,12 @@ package struct FilesAPI: EdgeAPI {
             defer { request.memory.release() }
             request.receivedDocument = document
             if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
-            try await Self.check(request, isFrom: route.audience)
-            try await route.operation(request)
+            try await request.require(route.audience)
+            do throws(Refusal) { try await route.operation(request) } catch {
+                // A leader refuses an administrator's old session like any other user's.
+                if error == .notAdministrator { try await request.require(.administrators) }
+                throw error
+            }
         } catch {
             await self.refuse(error, exchange)
         }
@@ -119,32 +123,6 @@ package struct FilesAPI: EdgeAPI {
         guard let token = try document.text("auth_token") else { throw .notSignedIn }
         exchange.addBearerToken(token)
         return document
-    }
-
-    static func check(
-        _ request: FilesRequest, isFrom audience: FilesRoute.Audience
-    ) async throws(Refusal) {
-        let outOfScope = Refusal(
-            .forbidden, code: "forbidden",
-            "App passwords and scoped sessions can't do this. Sign in with your password")
-        switch audience {
-        case .anyone, .sessions: return
-        case .allFiles:
-            // A signed URL has the scope of the session that requested it.
-            guard try request.subject.scope == nil else { throw outOfScope }
-        case .users, .recentSignIn:
-            guard let session = request.signedIn?.session, session.mayManageAccount else {
-                throw outOfScope
-            }
-            guard audience == .recentSignIn else { return }
-            let isRecent = try await request.users.isRecentlyAuthenticated(
-                session, of: request.exchange, deadline: request.deadline)
-            guard isRecent else {
-                throw Refusal(
-                    .forbidden, code: "reauthentication-required",
-                    "Confirm your password to do this, or sign in again")
-            }
-        }
     }
 
     private static let uploadsPrefix = Array("/v1/uploads/".utf8)

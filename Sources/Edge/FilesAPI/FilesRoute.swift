@@ -28,6 +28,8 @@ package struct FilesRoute: Sendable {
         case users
         /// Like `users`, but the password must have been entered in the last ten minutes.
         case recentSignIn
+        /// Like `recentSignIn`, for administrators. A group's leader checks their commands again.
+        case administrators
     }
 
     init(

@@ -1,4 +1,5 @@
 import Catalog
+import IORuntime
 import ObjectAccess
 import Primitives
 
@@ -66,19 +67,28 @@ package struct Authority: Sendable {
         guard principal.accessKey?.id.isFromOperator != true,
             let user = UserName(principal.owner.text)
         else { return }
-        let isAllowed: Bool
+        var refusal = Refusal(.forbidden, "Ask an administrator for permission to create buckets")
         do throws(AccessError) {
             let metadata = self.access.metadata
             // Only an operator can create a key for an owner without an account.
             guard
                 let account = try await metadata.query(UserQuery(user), deadline: deadline).found,
-                !account.mayCreateBuckets, !account.isAdministrator
+                !account.mayCreateBuckets
             else { return }
-            isAllowed = try await metadata.query(BucketQuery(name), deadline: deadline).found != nil
+            if account.isAdministrator {
+                // An access key was created after a recent sign-in.
+                guard let token = principal.session else { return }
+                let query = UserSessionQuery(token, in: user.slot)
+                let found = try await metadata.query(query, deadline: deadline).found
+                let now = self.access.environment.wallClock
+                if found?.actsAsAdministrator(at: now) == true { return }
+                refusal = .reauthenticationRequired
+            }
+            if try await metadata.query(BucketQuery(name), deadline: deadline).found != nil {
+                return
+            }
         } catch { throw Refusal(of: error) }
-        guard isAllowed else {
-            throw Refusal(.forbidden, "Ask an administrator for permission to create buckets")
-        }
+        throw refusal
     }
 
     /// Returns whether the principal owns the bucket. Only the owner has access to a plain bucket.

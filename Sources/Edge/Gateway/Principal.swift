@@ -14,6 +14,8 @@ package struct Principal: Equatable, Sendable {
     package let label: String
     /// The access key that signed the request, without its secret, or `nil` for other credentials.
     package private(set) var accessKey: AccessKey?
+    /// The session that sent the request, or `nil` for other credentials.
+    var session: TokenHash?
 
     package init(_ owner: OwnerID, teams: [Membership] = [], label: String = "") {
         self.owner = owner

@@ -64,6 +64,11 @@ package struct Refusal: Error, Equatable, Sendable {
     /// The stable, machine-readable error code, such as `quota-exceeded`. S3 has its own codes.
     package var code: String { self.specificCode ?? self.kind.code }
 
+    /// Makes our clients ask for the password, and retry. Its code is the same in every API.
+    package static let reauthenticationRequired = Refusal(
+        .forbidden, code: "reauthentication-required",
+        "Confirm your password to do this, or sign in again")
+
     /// Returns a 405 that lists the allowed methods.
     package static func methodNotAllowed(but allowed: String) -> Refusal {
         var refusal = Refusal(.methodNotAllowed)

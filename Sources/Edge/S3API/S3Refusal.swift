@@ -18,7 +18,8 @@ package struct S3Refusal: Error, Equatable, Sendable {
     }
 
     package init(_ refusal: Refusal) {
-        self.code = refusal.signature?.code ?? S3ErrorCode(refusal.kind).rawValue
+        let code = refusal == .reauthenticationRequired ? refusal.code : refusal.signature?.code
+        self.code = code ?? S3ErrorCode(refusal.kind).rawValue
         self.refusal = refusal
     }
 

@@ -17,7 +17,7 @@ final class RoleFixture: Sendable {
     static func run(
         hasAllSlots: Bool = false, _ test: @escaping @Sendable (RoleFixture) async throws -> Void
     ) throws {
-        let names = RoleTable.Actor.allCases.map { "\($0)" } + ["guest", "missing"]
+        let names = RoleTable.Actor.allCases.map { "\($0)" } + ["guest", "gue", "missing"]
         try APIClient.run(withSlotsFor: names, hasAllSlots: hasAllSlots) { ada, ben in
             try await test(RoleFixture(administrator: ada, stranger: ben))
         }

@@ -95,6 +95,7 @@ enum RoleTable {
         Row("DELETE teams/<crew>/members/<guest>", leaders, 204),
         Row("POST teams/<crew>/drives", #"{"name": "<new>"}"#, admins, 201),
         Row("GET cluster", admins),
+        Row("GET cluster/health", admins),
         Row("GET edges", signedIn),
         Row("GET drives", signedIn),
         Row("PATCH drives/<drive>", #"{"quota_bytes": null}"#, admins, 204),

@@ -20,6 +20,40 @@ import Testing
         }
     }
 
+    @Test func `whatever only an administrator may do asks an old session for the password`() throws
+    {
+        try RoleFixture.run { fixture in
+            let ada = fixture[.administrator]
+            try await ada.expect(204, "PATCH policy", ["directory": false])
+            try await ada.get("directory?q=gue").has(["results": [["name": "guest"]]])
+            try await ada.wait(.seconds(601))
+            let rows = RoleTable.groups.values.joined().filter {
+                $0.statuses[RoleTable.Actor.administrator.rawValue]
+                    != $0.statuses[RoleTable.Actor.stranger.rawValue]
+                    && $0.line != "GET cluster/health"
+            }
+            let reads = ["teams", "drives?owner=guest", "audit?drive=guest&about=account"]
+            for row in rows.sorted(by: { $0.line < $1.line })
+                + reads.map({ RoleTable.Row("GET \($0)", []) })
+            {
+                let (line, body) = try await fixture.prepare(row, for: .administrator)
+                let response = try await ada.request(line, body: body)
+                expectTrue(response.text.contains("reauthentication-required"), line)
+            }
+            try await ada.get("directory?q=gue").has(["results": []])
+            #expect(try await ada.expect(403, "PUT /missing").text.contains(">reauthentication-"))
+            for target in ["cluster/health", "teams?mine=true", "audit?about=account"] {
+                try await ada.get(target)
+            }
+            let promotion = "PUT teams/crew/members/guest"
+            try await fixture[.leader].expect(204, promotion, ["role": "viewer"])
+            try await ada.call(
+                "POST", "/v1/me/reauthenticate", ["password": .text(APIClient.password)])
+            try await ada.expect(204, promotion, ["role": "manager"])
+            try await ada.expect(200, "PUT /missing")
+        }
+    }
+
     private static func check(
         _ row: RoleTable.Row, as actor: RoleTable.Actor, _ client: APIClient, _ fixture: RoleFixture
     ) async throws {

@@ -19,6 +19,20 @@ import Testing
         }
     }
 
+    @Test func `a session that may only read can't rename, hide or give up a share`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await carl.create("Plans/")
+            let id = try await carl.share("Plans", with: dora)
+            try await dora.waitFor("Plans (carl)/", permissions: Self.editable)
+            let session = try await dora.api.signIn(["scope": ["role": "viewer"]])
+            let reader = dora.with(password: session.token)
+            try await reader.expect(403, "MOVE Plans (carl)", to: "Ours (carl)")
+            try await reader.expect(403, "DELETE Plans (carl)")
+            try await session.expect(403, "DELETE files/\(id)/grants/dora")
+            _ = try await reader.list("Plans (carl)")
+        }
+    }
+
     @Test func `a mount that one edge has renamed can be used at once at the others`() throws {
         try Self.run { dora, _ in
             for edge in 1...2 { _ = try await dora.at(edge).list("Plans (carl)") }

@@ -135,6 +135,40 @@ def test_requiring_two_factor_authentication_leads_to_its_setup(own_cluster, sig
     expect(admin.page.get_by_role("row", name=user.name).get_by_role("gridcell", name="On", exact=True)).to_be_visible()
 
 
+def test_an_old_session_is_asked_for_the_password_once_and_never_by_the_banner(cluster, sign_in):
+    user = cluster.add_user("--administrator")
+    admin = sign_in(user)
+    admin.allow.append("status of 403")
+    confirmations = []
+    refusal = {"type": "/problems/reauthentication-required", "detail": "Confirm your password"}
+    admin.page.on("request", lambda request: request.url.endswith("/reauthenticate") and confirmations.append(1))
+
+    def expire():
+        confirmations.clear()
+        with admin.page.expect_response("**/v1/cluster/health") as health:
+            pass
+        assert health.value.ok
+        expect(admin.heading("Confirm your password")).to_have_count(0)
+
+    def confirm():
+        admin.page.get_by_role("dialog").get_by_label("Password", exact=True).fill(user.password)
+        admin.press_in_dialog("Confirm")
+        expect(admin.heading("Confirm your password")).to_have_count(0)
+
+    admin.open("Admin", "Cluster")
+    expect(admin.text("Node 1").first).to_be_visible()
+    admin.page.route(re.compile(r"/v1/(cluster|users|teams)$"),
+                     lambda route: route.fallback() if confirmations else route.fulfill(status=403, json=refusal))
+    expire()
+    admin.press("Show nodes")
+    confirm()
+    expect(admin.text("Node 1").first).to_be_visible()
+    expire()
+    # This view sends two requests at once.
+    admin.page.get_by_role("link", name="Teams").click()
+    confirm()
+
+
 def test_the_cluster_view_says_how_many_nodes_can_fail(own_cluster, sign_in):
     admin = sign_in(own_cluster.add_user("--administrator"))
     admin.open("Admin", "Cluster")

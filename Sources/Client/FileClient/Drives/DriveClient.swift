@@ -25,8 +25,15 @@ package struct DriveClient: Sendable {
         request.headers = headers
         request.acceptsCompression = true
         if document != nil { request.headers.append(("content-type", "application/json")) }
+        return try await self.fetchConfirming(request, body: document?.bytes ?? [])
+    }
+
+    /// Sends a request of any API, and repeats it if the password had to be confirmed.
+    func fetchConfirming(
+        _ request: EdgeRequest, body: [UInt8] = []
+    ) async throws(FileClientError) -> EdgeResponse {
         do throws(FileClientError) {
-            return try await self.edges.fetch(request, body: document?.bytes ?? [])
+            return try await self.edges.fetch(request, body: body)
         } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
             throw .sessionExpired
         } catch {
@@ -35,7 +42,7 @@ package struct DriveClient: Sendable {
                 let password = await self.edges.askForSecret("confirm your password: ")
             else { throw error }
             try await self.reauthenticate(password: password, code: nil)
-            return try await self.edges.fetch(request, body: document?.bytes ?? [])
+            return try await self.edges.fetch(request, body: body)
         }
     }
 

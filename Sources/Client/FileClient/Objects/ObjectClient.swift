@@ -49,7 +49,7 @@ package struct ObjectClient: Sendable {
         // Another client may create it concurrently, which is fine if we have access to it.
         var make = EdgeRequest(.put, path)
         make.acceptedRefusals = [.conflict]
-        let status = try await self.edges.fetch(make).head.status
+        let status = try await self.drives.fetchConfirming(make).head.status
         guard status == .conflict else { return true }
         _ = try await self.edges.fetch(EdgeRequest(.head, path))
         return false

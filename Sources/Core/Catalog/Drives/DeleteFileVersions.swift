@@ -5,7 +5,7 @@ internal import Wire
 /// Permanently deletes old versions of a file, newest first. Requires the manager role.
 ///
 /// Versions that were replaced before the manager got access to the file are kept.
-package struct DeleteFileVersions: Command {
+package struct DeleteFileVersions: ScopedCommand {
     package static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .edge)
 
     /// The maximum number of rows that one command reads and writes for the versions.
@@ -34,6 +34,8 @@ package struct DeleteFileVersions: Command {
     }
 
     package var slot: Slot? { self.drive.slot }
+
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }

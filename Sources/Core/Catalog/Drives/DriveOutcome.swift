@@ -3,12 +3,7 @@ internal import Wire
 
 /// A command that writes items on behalf of a user. `WriteRules` checks each write against the
 /// user's permissions.
-protocol SubjectCommand: Command {
-    var subject: Subject { get }
-
-    /// Returns the command's outcome if it is rolled back for `reason`.
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome
-}
+protocol SubjectCommand: ScopedCommand {}
 
 /// A command that changes the tree of a drive.
 protocol DriveCommand: SubjectCommand where Outcome == DriveOutcome {}

@@ -6,7 +6,7 @@ internal import Wire
 ///
 /// The command only marks the items, and the group removes their rows later, so a trash of any size
 /// can be emptied.
-package struct EmptyTrash: Command {
+package struct EmptyTrash: ScopedCommand {
     package static let rules = CommandRules(
         tag: 77, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
@@ -27,6 +27,8 @@ package struct EmptyTrash: Command {
     }
 
     package var slot: Slot? { self.drive.slot }
+
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive), let root = try tree.view.item(.root),

@@ -18,7 +18,7 @@ package struct FencingToken: Equatable, Sendable {
 
 /// Makes a drive refuse the requests that a client has sent so far, if they are still on their way.
 /// Afterwards the client can learn from the change feed which of them were applied.
-package struct FenceWriter: Command {
+package struct FenceWriter: ScopedCommand {
     package static let rules = CommandRules(tag: 190, scope: .dataGroups, proposer: .edge)
 
     package let writer: UInt64
@@ -44,6 +44,8 @@ package struct FenceWriter: Command {
     }
 
     package var slot: Slot? { self.drive.slot }
+
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchItem }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .noSuchItem }

@@ -156,6 +156,7 @@ package final class OpenEntry {
             case nil: return .refused(.slotNotOwned(Epoch(0)))
             }
         }
+        if let refusal = command.scopeRefusal { return refusal }
         self.begin(command)
         let result = try command.result(in: self)
         if command is CopyObject { try self.runPlantedBug() }

@@ -153,7 +153,7 @@ package struct CreateDriveLink: DriveCommand {
 }
 
 /// Revokes a shared link.
-package struct DeleteDriveLink: Command {
+package struct DeleteDriveLink: ScopedCommand {
     package static let rules = CommandRules(
         tag: 76, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
@@ -175,6 +175,8 @@ package struct DeleteDriveLink: Command {
 
     package var slot: Slot? { self.drive.slot }
 
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchLink }
+
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = CatalogKeys.driveLink(self.token, in: self.drive.slot)
         guard let link = try entry.view.row(CatalogFamilies.rows, key, as: DriveLink.self),
@@ -195,7 +197,7 @@ package struct DeleteDriveLink: Command {
     private func mayDelete(
         _ link: DriveLink, to items: [Item], _ entry: OpenEntry
     ) throws(StoreError) -> Bool {
-        if link.creator == self.subject.user { return true }
+        if link.creator == self.subject.user, self.subject.scope == nil { return true }
         let drive = entry.view.drive(self.drive)
         guard let owner = try drive.owner() else { return false }
         let access = try drive.access(of: self.subject, to: items, ownedBy: owner)

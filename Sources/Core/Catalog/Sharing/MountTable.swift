@@ -61,11 +61,11 @@ package struct MountsQuery: Query {
 }
 
 /// Replaces a user's mounts, unless they have changed since the edge read them.
-package struct SetMounts: Command {
+package struct SetMounts: ScopedCommand {
     package static let rules = CommandRules(
         tag: 89, scope: .dataGroups, proposer: .edge)
 
-    package let user: UserName
+    package let subject: Subject
     /// At most `CatalogLimits.mountsPerUser`.
     package let mounts: [Mount]
     /// The revision of the table that the edge read.
@@ -73,10 +73,12 @@ package struct SetMounts: Command {
     package let formerNames: FormerNames
 
     /// Creates the command. Names that are in `table` but not in `mounts` become former names.
-    package init(_ mounts: [Mount], of user: UserName, replacing table: MountTable) {
+    package init(
+        _ mounts: [Mount], of subject: some SubjectConvertible, replacing table: MountTable
+    ) {
         let kept = Set(mounts.map(\.name.key))
         self.mounts = mounts
-        self.user = user
+        self.subject = subject.subject
         self.known = table.revision
         self.formerNames = table.formerNames.adding(
             table.mounts.map(\.name).filter { !kept.contains($0.key) })
@@ -86,9 +88,13 @@ package struct SetMounts: Command {
         case mountsSet = 100
         /// Another edge changed the table first, or a name is taken in the user's own drive.
         case mountsChanged = 101
+        case forbidden = 92
     }
 
+    private var user: UserName { self.subject.user }
     package var slot: Slot? { self.user.slot }
+
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.view.mounts(of: self.user).revision == self.known else {
@@ -151,14 +157,14 @@ extension MountsQuery: WireMessage {
 
 extension SetMounts: WireMessage {
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.user)
+        writer.write(self.subject)
         writer.writeMessages(self.mounts)
         writer.write(self.known.rawValue)
         if !self.formerNames.isEmpty { writer.write(self.formerNames) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.user = try UserName(from: &reader)
+        self.subject = try Subject(from: &reader)
         self.mounts = try reader.readMessages(field: "mounts", limit: CatalogLimits.mountsPerUser)
         self.known = VersionID(rawValue: try reader.read())
         self.formerNames = reader.remaining > 0 ? try FormerNames(from: &reader) : FormerNames()

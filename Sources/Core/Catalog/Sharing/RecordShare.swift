@@ -43,19 +43,22 @@ package struct RecordShare: Command {
 }
 
 /// Accepts or declines a share. The user's access is unaffected.
-package struct AnswerShare: Command {
+package struct AnswerShare: ScopedCommand {
     package static let rules = CommandRules(
         tag: 74, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let item: DriveItem
-    package let user: UserName
+    package let subject: Subject
     package let isDeclined: Bool
     /// The user's team that the item is shared with, or `nil` if it is shared with the user.
     package let team: UserName?
 
-    package init(_ item: DriveItem, by user: UserName, in team: UserName? = nil, isDeclined: Bool) {
+    package init(
+        _ item: DriveItem, by subject: some SubjectConvertible, in team: UserName? = nil,
+        isDeclined: Bool
+    ) {
         self.item = item
-        self.user = user
+        self.subject = subject.subject
         self.team = team
         self.isDeclined = isDeclined
     }
@@ -63,9 +66,13 @@ package struct AnswerShare: Command {
     package enum Outcome: UInt8, CommandOutcome {
         case shareRecorded = 58
         case noSuchShare = 59
+        case forbidden = 92
     }
 
+    private var user: UserName { self.subject.user }
     package var slot: Slot? { (self.team ?? self.user).slot }
+
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = CatalogKeys.share(of: self.item, with: self.team ?? self.user)
@@ -97,14 +104,14 @@ extension RecordShare: WireMessage {
 extension AnswerShare: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.item)
-        writer.write(self.user)
+        writer.write(self.subject)
         writer.write(self.isDeclined)
         if let team { writer.write(team) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.item = try DriveItem(from: &reader)
-        self.user = try UserName(from: &reader)
+        self.subject = try Subject(from: &reader)
         self.isDeclined = try reader.readBool()
         self.team = reader.remaining > 0 ? try UserName(from: &reader) : nil
     }

@@ -6,7 +6,7 @@ internal import Wire
 /// doesn't revive them. This is the last step of a move to another drive.
 ///
 /// Only the user who deleted the item may do this.
-package struct RevokeNestedLinks: Command {
+package struct RevokeNestedLinks: ScopedCommand {
     package static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .edge)
 
     package let item: DriveItem
@@ -43,11 +43,17 @@ package struct RevokeNestedLinks: Command {
 
     package var slot: Slot? { self.item.drive.slot }
 
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
+
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let drive = self.item.drive
         guard let tree = try entry.tree(of: drive), let item = try tree.view.item(self.item.number),
             case .deleted(_, let deleter) = item.state, deleter == self.subject.user
         else { return .forbidden }
+        if self.subject.scope != nil {
+            let items = try tree.view.find(ItemPath(from: item.number)).items
+            guard try tree.rights(of: self.subject, to: items) != nil else { return .forbidden }
+        }
         let links = try tree.view.links(below: item, from: self.start)
         for link in links {
             try entry.slotRows.set(

@@ -6,7 +6,7 @@ internal import Wire
 ///
 /// The edge has taken the chunks from the base's manifest. A part that can't be stored is skipped,
 /// and the returned upload lists it as missing.
-package struct KeepParts: Command {
+package struct KeepParts: ScopedCommand {
     package static let rules = CommandRules(
         tag: 226, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -32,6 +32,8 @@ package struct KeepParts: Command {
     package typealias Outcome = OpenFileUpload.Outcome
 
     package var slot: Slot? { self.upload.bucket.slot }
+
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.upload.bucket),

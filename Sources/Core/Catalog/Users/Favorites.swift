@@ -43,17 +43,20 @@ package struct FavoritesQuery: Query {
 }
 
 /// Adds to and removes from a user's favorites.
-package struct ChangeFavorites: Command {
+package struct ChangeFavorites: ScopedCommand {
     package static let rules = CommandRules(
         tag: 126, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let user: UserName
+    package let subject: Subject
     package let added: DriveItem?
     /// At most `Favorites.maxCount`.
     package let removed: [DriveItem]
 
-    package init(of user: UserName, adding added: DriveItem? = nil, removing: [DriveItem] = []) {
-        self.user = user
+    package init(
+        of subject: some SubjectConvertible, adding added: DriveItem? = nil,
+        removing: [DriveItem] = []
+    ) {
+        self.subject = subject.subject
         self.added = added
         self.removed = removing
     }
@@ -61,9 +64,13 @@ package struct ChangeFavorites: Command {
     package enum Outcome: UInt8, CommandOutcome {
         case favoritesChanged = 126
         case tooManyFavorites = 127
+        case forbidden = 92
     }
 
+    private var user: UserName { self.subject.user }
     package var slot: Slot? { self.user.slot }
+
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var favorites = try FavoriteRows.favorites(of: self.user, in: entry.view)
@@ -102,13 +109,13 @@ extension FavoritesQuery: WireMessage {
 
 extension ChangeFavorites: WireMessage {
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.user)
+        writer.write(self.subject)
         writer.writeOptionalMessage(self.added)
         writer.writeMessages(self.removed)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.user = try UserName(from: &reader)
+        self.subject = try Subject(from: &reader)
         self.added = try reader.readOptionalMessage()
         self.removed = try reader.readMessages(field: "favorites", limit: Favorites.maxCount)
     }

@@ -52,9 +52,9 @@ package struct SignedInUser: Equatable, Sendable {
         self.user = user
     }
 
-    /// Whether the user is an administrator, and the session may act as one.
-    package var actsAsAdministrator: Bool {
-        self.user.isAdministrator && self.session.mayManageAccount
+    /// Returns whether the user is an administrator and has recently entered the password.
+    package func actsAsAdministrator(at now: Timestamp) -> Bool {
+        self.user.isAdministrator && self.session.isRecentlyAuthenticated(at: now)
     }
 }
 

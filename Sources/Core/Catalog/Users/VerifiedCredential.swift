@@ -9,8 +9,10 @@ package enum VerifiedCredential: Equatable, Sendable {
     /// A secret with this hash. The command checks what it authorizes.
     case secret(TokenHash)
 
+    /// Whether the user is an administrator and has recently entered the password.
     var isAdministrator: Bool {
-        if case .session(let signedIn, _) = self { signedIn.user.isAdministrator } else { false }
+        guard case .session(let signedIn, _) = self else { return false }
+        return signedIn.user.isAdministrator && self.isRecentlyAuthenticated(as: signedIn.user.name)
     }
 
     func isManager(of team: UserName) -> Bool {

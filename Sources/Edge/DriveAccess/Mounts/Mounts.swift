@@ -172,8 +172,9 @@ package final class Mounts: Sendable {
     ///
     /// - Throws: `.refused(.noSuchItem)` if it isn't mounted, or `.refused(.nameTaken)`.
     package func rename(
-        _ item: DriveItem, to name: ItemName, of user: UserName, deadline: Instant
+        _ item: DriveItem, to name: ItemName, for subject: Subject, deadline: Instant
     ) async throws(DriveError) {
+        let user = subject.user
         let table = try await self.drives.query(MountsQuery(of: user), deadline: deadline)
         guard table.mounts.contains(where: { $0.item == item }) else {
             throw .refused(.noSuchItem)
@@ -182,12 +183,12 @@ package final class Mounts: Sendable {
             throw .refused(.nameTaken)
         }
         let mounts = table.mounts.map { $0.item == item ? Mount(item, named: name) : $0 }
-        let set = SetMounts(mounts, of: user, replacing: table)
-        // This fails if another edge has changed the mounts, or the user's drive has the name.
-        guard try await self.drives.submit(set, deadline: deadline) == .mountsSet else {
-            throw .refused(.nameTaken)
+        let set = SetMounts(mounts, of: subject, replacing: table)
+        switch try await self.drives.submit(set, deadline: deadline) {
+        case .mountsSet: self.known.forget(user)
+        case .mountsChanged: throw .refused(.nameTaken)
+        case .forbidden: throw .refused(.forbidden)
         }
-        self.known.forget(user)
     }
 
     /// Declines a share, which removes it from the user's drive. The grant remains, and the user

@@ -15,7 +15,9 @@ enum AuditOperations {
         let drive = try DriveOperations.drive(request)
         let isAboutAccount = try self.isAboutAccount(request)
         var subject = try request.subject
-        if isAboutAccount, let account = try self.account(of: drive, request) {
+        if isAboutAccount, let account = UserName(drive.text), account != subject.user,
+            try await request.actsAsAdministrator()
+        {
             subject = account.subject
         } else {
             try await GrantOperations.checkManager(of: FileReference(drive, ItemPath()), request)
@@ -66,15 +68,6 @@ enum AuditOperations {
         case "account": return true
         default: throw .invalid("about", "about can only be account")
         }
-    }
-
-    /// Returns the account whose non-file entries an administrator may see, or `nil` for other
-    /// users.
-    private static func account(
-        of drive: BucketName, _ request: FilesRequest
-    ) throws(Refusal) -> UserName? {
-        guard request.signedIn?.actsAsAdministrator == true else { return nil }
-        return UserName(drive.text)
     }
 
     private static func describe(_ entry: AuditEntry, in drive: BucketName) -> JSONValue {

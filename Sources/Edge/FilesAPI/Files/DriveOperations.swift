@@ -52,7 +52,7 @@ enum DriveOperations {
     /// Lists the usage and quotas of a user's or team's drives for administrators, without
     /// revealing any files.
     private static func list(ofOwner text: String, _ request: FilesRequest) async throws(Refusal) {
-        try UserOperations.requireAdministrator(request)
+        try await request.require(.administrators)
         guard let owner = UserName(text) else {
             throw .invalid("owner", "owner must be the name of a user or team")
         }
@@ -71,7 +71,6 @@ enum DriveOperations {
 
     /// Sets a drive's quota.
     static func change(_ request: FilesRequest) async throws(Refusal) {
-        try UserOperations.requireAdministrator(request)
         guard let drive = BucketName(request.captures[0]) else {
             throw Refusal(.notFound, code: "no-such-drive", "Invalid drive name")
         }

@@ -43,7 +43,6 @@ enum DirectoryOperations {
     }
 
     static func getPolicy(_ request: FilesRequest) async throws(Refusal) {
-        try UserOperations.requireAdministrator(request)
         let policy = try await mappingErrors { () throws(AccountError) in
             try await request.accounts.policy(deadline: request.deadline)
         }
@@ -56,7 +55,6 @@ enum DirectoryOperations {
     }
 
     static func changePolicy(_ request: FilesRequest) async throws(Refusal) {
-        try UserOperations.requireAdministrator(request)
         let document = try await request.document()
         try document.allow(only: ["directory", "require_two_factor"])
         let change = ChangeAccountPolicy(

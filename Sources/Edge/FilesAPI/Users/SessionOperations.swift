@@ -143,7 +143,7 @@ enum SessionOperations {
         let user = try request.user
         let isOwn = request.captures[0] == "current"
         // Otherwise a stolen device could sign out those from which the user would revoke it.
-        if !isOwn { try await FilesAPI.check(request, isFrom: .recentSignIn) }
+        if !isOwn { try await request.require(.recentSignIn) }
         let id = isOwn ? request.signedIn?.session.token.id : request.captures[0]
         let sessions = try await request.users.sessions(of: user, deadline: request.deadline)
         guard let session = sessions.first(where: { $0.token.id == id }) else {

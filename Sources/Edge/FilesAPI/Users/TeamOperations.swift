@@ -14,14 +14,13 @@ enum TeamOperations {
         return name
     }
 
-    /// Lists the user's teams, or all teams for administrators.
+    /// Lists the user's teams, or all teams for administrators who don't pass `mine`.
     static func list(_ request: FilesRequest) async throws(Refusal) {
         guard let user = request.signedIn?.user else { throw .notSignedIn }
         let deadline = request.deadline
+        let seesAll = try request.flag("mine") ? false : try await request.actsAsAdministrator()
         let teams = try await mappingErrors { () throws(AccountError) in
-            guard !user.isAdministrator else {
-                return try await request.accounts.teams(deadline: deadline)
-            }
+            if seesAll { return try await request.accounts.teams(deadline: deadline) }
             var teams: [Team] = []
             for membership in user.teams {
                 teams.append(try await request.accounts.team(membership.team, deadline: deadline))
@@ -36,7 +35,9 @@ enum TeamOperations {
     static func get(_ request: FilesRequest) async throws(Refusal) {
         let name = try self.name(request)
         guard let user = request.signedIn?.user else { throw .notSignedIn }
-        guard user.isAdministrator || user.teams.contains(where: { $0.team == name }) else {
+        if !user.teams.contains(where: { $0.team == name }),
+            try await !request.actsAsAdministrator()
+        {
             throw Refusal(of: AccountError.noSuchTeam(name))
         }
         let team = try await mappingErrors { () throws(AccountError) in
@@ -73,7 +74,6 @@ enum TeamOperations {
     }
 
     static func create(_ request: FilesRequest) async throws(Refusal) {
-        try UserOperations.requireAdministrator(request)
         let document = try await request.document()
         let name = try document.user("name")
         let quota = try document.number("quota_bytes")
@@ -106,7 +106,6 @@ enum TeamOperations {
     }
 
     static func remove(_ request: FilesRequest) async throws(Refusal) {
-        try UserOperations.requireAdministrator(request)
         let name = try self.name(request)
         let heir = try UserOperations.heir(request)
         try await mappingErrors { () throws(AccountError) in
@@ -153,7 +152,6 @@ enum TeamOperations {
 
     /// Creates an additional drive for the team.
     static func createDrive(_ request: FilesRequest) async throws(Refusal) {
-        try UserOperations.requireAdministrator(request)
         let team = try self.name(request)
         let document = try await request.document()
         guard let drive = BucketName(try document.requiredText("name")) else {

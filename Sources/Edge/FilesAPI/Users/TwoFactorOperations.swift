@@ -65,7 +65,6 @@ enum TwoFactorOperations {
 
     /// Turns off two-factor authentication for a user who has lost their authenticator.
     static func reset(_ request: FilesRequest) async throws(Refusal) {
-        try UserOperations.requireAdministrator(request)
         try await self.remove(of: try UserOperations.name(request), request)
     }
 

@@ -62,17 +62,7 @@ enum UserOperations {
 
     // MARK: For administrators
 
-    /// Rejects non-administrators before any lookup. The group's leader makes the final decision,
-    /// since an edge caches sessions for a second.
-    static func requireAdministrator(_ request: FilesRequest) throws(Refusal) {
-        guard let signedIn = request.signedIn else { throw .notSignedIn }
-        guard signedIn.actsAsAdministrator else {
-            throw Refusal(of: AccountError.forbidden)
-        }
-    }
-
     static func list(_ request: FilesRequest) async throws(Refusal) {
-        try self.requireAdministrator(request)
         let users = try await mappingErrors { () throws(AccountError) in
             try await request.accounts.users(deadline: request.deadline)
         }
@@ -81,7 +71,6 @@ enum UserOperations {
 
     /// Creates a user, and an invitation unless the body has a password.
     static func create(_ request: FilesRequest) async throws(Refusal) {
-        try self.requireAdministrator(request)
         let document = try await request.document()
         var user = Accounts.NewUser(try document.user("username"))
         user.isAdministrator = try document.flag("administrator")
@@ -126,7 +115,6 @@ enum UserOperations {
     }
 
     static func change(_ request: FilesRequest) async throws(Refusal) {
-        try self.requireAdministrator(request)
         let name = try self.name(request)
         let document = try await request.document()
         var changes = try self.changes(document)
@@ -166,7 +154,6 @@ enum UserOperations {
     }
 
     static func remove(_ request: FilesRequest) async throws(Refusal) {
-        try self.requireAdministrator(request)
         let name = try self.name(request)
         guard name != (try request.user) else {
             throw Refusal(.conflict, code: "is-yourself", "You can't remove yourself")
@@ -198,7 +185,6 @@ enum UserOperations {
     // MARK: Invitations
 
     static func invite(_ request: FilesRequest) async throws(Refusal) {
-        try self.requireAdministrator(request)
         let name = try self.name(request)
         let secret = try await mappingErrors { () throws(AccountError) in
             try await request.accounts.invite(

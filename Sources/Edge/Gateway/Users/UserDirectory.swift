@@ -118,7 +118,8 @@ package final class UserDirectory: Sendable {
         _ text: String, by caller: SignedInUser, deadline: Instant
     ) async throws(Refusal) -> (exact: Entry?, others: [Entry]) {
         let policy = try await self.policy(deadline: deadline)
-        let seesAll = policy.hasDirectory || caller.actsAsAdministrator
+        let seesAll =
+            policy.hasDirectory || caller.actsAsAdministrator(at: self.environment.wallClock)
         var exact = try await self.entry(text, deadline: deadline)
         if !seesAll, EmailAddress(text) == nil { exact?.email = "" }
         let words = Self.words(of: text).prefix(Self.maxWords)

@@ -39,7 +39,7 @@ enum MountOperations {
         }
         try await mappingErrors { () throws(DriveError) in
             try await request.mounts.rename(
-                mount.item, to: name, of: request.user, deadline: request.deadline)
+                mount.item, to: name, for: request.subject, deadline: request.deadline)
         }
         await request.respond(.created)
     }

@@ -133,9 +133,6 @@ enum PropertyMethods {
     private static func setFavorite(
         _ item: DriveItem, _ patch: Patch, _ request: DAVRequest
     ) async throws(DAVProblem) {
-        guard request.subject.scope == nil else {
-            throw DAVProblem(.forbidden, "A scoped session can't change favorites")
-        }
         let favorites = request.favorites
         let isChanged = try await mappingErrors { () throws(DriveError) in
             if case .set(let property) = patch, ["1", "true"].contains(property.text) {

@@ -57,13 +57,14 @@ extension AccessWorkload {
     private func changeTeam(of guest: Session, through machine: SimulatedNode) async {
         let team = self.pick(guest.user.teams)
         let role = team.role.latest == nil ? self.pick([DriveRole.viewer, .editor]) : nil
-        // No guest manages a team, but members may leave.
+        // No guest manages a team, but members may leave. The administrator needs a recent sign-in,
+        // which a jump of the clock can end.
         let isAdmin = role == nil || self.random.chance(0.8)
         let request = self.request(
             isAdmin ? self.admin : guest, role == nil ? "DELETE" : "PUT",
             "/v1/teams/\(team.name)/members/\(guest.user.name)",
             role.map { ["role": .text("\($0)")] }
-        ) { _ in Certainty(isAdmin) }
+        ) { _ in isAdmin ? .maybe : .never }
         await self.checker.write(role, to: team.role, request, through: machine)
     }
 

@@ -32,7 +32,9 @@ let reauthenticate = async () => false;
 
 /** Sets the callback that prompts for the password when a request needs it. It returns false if the user cancels. */
 export function onReauthenticationRequired(callback) {
-    reauthenticate = callback;
+    // Concurrent requests share one prompt.
+    let prompt = null;
+    reauthenticate = () => prompt ??= callback().finally(() => { prompt = null; });
 }
 
 const responseTimeoutMilliseconds = 30_000;
@@ -51,7 +53,7 @@ export const defaultHeaders = {"X-Requested-With": "holdfast", "Accept": "applic
  * Sends a request and returns the response's JSON, or null if it has no body.
  *
  * @param options `waitSeconds`: how long the server may hold the request; `timeoutMilliseconds`: a custom timeout,
- * which also disables retries
+ * which also disables retries; `mayPrompt`: false for a background request, which must not ask for the password
  * @throws {Problem}
  */
 export async function send(method, operation, options = {}) {
@@ -76,7 +78,7 @@ export async function send(method, operation, options = {}) {
             clearTimeout(healthCheck);
         }
     };
-    let mayReauthenticate = true;
+    let mayReauthenticate = options.mayPrompt ?? true;
     for (;;) {
         try {
             return await withFailover(attempt, {isIdempotent: isRead});

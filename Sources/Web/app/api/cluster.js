@@ -16,6 +16,8 @@ export class ClusterWatch extends EventTarget {
     isStale = false;
     /** The failing checks, most severe first. */
     problems = [];
+    /** Whether the state needs the password. Until `unlock`, only `problems` is updated, without details. */
+    isLocked = false;
 
     async run(signal) {
         while (!signal.aborted) {
@@ -24,11 +26,24 @@ export class ClusterWatch extends EventTarget {
         }
     }
 
-    async #poll(signal) {
+    /** Loads the state, and asks for the password if necessary. */
+    unlock() {
+        return this.#poll(null, true);
+    }
+
+    async #poll(signal, mayPrompt = false) {
         try {
-            this.state = await send("GET", "cluster", {signal, timeoutMilliseconds});
-            Object.assign(this, {updated: Date.now(), isStale: false, problems: this.state.problems});
+            const isFull = mayPrompt || !this.isLocked;
+            const state = await send("GET", isFull ? "cluster" : "cluster/health",
+                {signal, timeoutMilliseconds, mayPrompt});
+            if (isFull) Object.assign(this, {state, isLocked: false});
+            const problems = state.problems.map(problem => ({details: [], ...problem}));
+            Object.assign(this, {updated: Date.now(), isStale: false, problems});
         } catch (error) {
+            if (error.kind === "reauthentication-required") {
+                Object.assign(this, {state: null, isLocked: true});
+                return this.#poll(signal);
+            }
             this.isStale = true;
             // Without any response, it may be the browser that is offline.
             if (error.status >= 500) this.problems = [outage(error)];

@@ -2,9 +2,9 @@
 
 import {send} from "./client.js";
 
-/** Returns the user's teams, or all teams for administrators. */
-export function teams() {
-    return send("GET", "teams").then(response => response.teams);
+/** Returns the user's teams, or all teams for administrators who don't pass `mine`. */
+export function teams(query = {}) {
+    return send("GET", "teams", {query}).then(response => response.teams);
 }
 
 /** @param team `{name, display_name, quota_bytes}` */

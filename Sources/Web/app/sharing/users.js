@@ -45,7 +45,7 @@ export class UsersSection {
 
     async load() {
         try {
-            const [grants, known] = await Promise.all([grantsOn(this.#file), teams()]);
+            const [grants, known] = await Promise.all([grantsOn(this.#file), teams({mine: true})]);
             this.#grants = grants.filter(({through}) => through.id === this.#file.id);
             const displayNames = new Map([...grants, ...known, this.#user]
                 .map(({username, name, display_name: displayName}) => [username ?? name, displayName]));

@@ -4,7 +4,7 @@ import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {tabs} from "../components/tabs.js";
 import {toast} from "../components/toasts.js";
-import {element, icon} from "../core/dom.js";
+import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 
 export class ClusterView {
@@ -17,6 +17,7 @@ export class ClusterView {
     /** The most replicas that were missing since the view opened, as the total for the progress bar. */
     #peakMissing = 0;
     #lifetime = new AbortController();
+    #unlock = button("Show nodes", () => this.#watch.unlock(), {kind: "primary"});
 
     constructor({cluster}) {
         this.#watch = cluster;
@@ -38,11 +39,13 @@ export class ClusterView {
             onMenu: ([node], place) => openMenu(commandsFor(node), place),
         });
         this.element = element("div", {class: "view cluster"},
-            element("header", {class: "top"}, tabs("cluster")), this.#health, this.#grid.element);
+            element("header", {class: "top"}, tabs("cluster"), element("div", {class: "tools"}, this.#unlock)),
+            this.#health, this.#grid.element);
     }
 
     open() {
         this.#show();
+        if (!this.#watch.state) this.#watch.unlock();
     }
 
     close() {
@@ -50,10 +53,11 @@ export class ClusterView {
     }
 
     #show() {
-        const {state, updated, isStale, problems} = this.#watch;
+        const {state, updated, isStale, isLocked, problems} = this.#watch;
         const summary = isStale ? describeStaleness(updated) : state ? this.#describe(state) : [];
         this.#health.replaceChildren(...summary, ...problems.map(describeProblem));
-        if (!state) return;
+        this.#unlock.hidden = !isLocked;
+        if (!state) return this.#grid.show([]);
         const cacheNodes = state.caches.filter(({site}) => site)
             .map(({id, zone, up, site}) => ({id, zone, roles: ["cache"], reachable: up, address: site.url, site}));
         this.#grid.show([...state.nodes, ...cacheNodes].map(node => ({
