@@ -368,9 +368,9 @@ let all: [Target] = [
         "Tests/Edge/FilesAPITests",
         """
         Backup CacheNode Catalog CatalogNames ClusterClient Compression Cryptography Delta
-        DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport IORuntime
-        MetaNode Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation
-        Telemetry TestSupport Wire
+        DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport Health
+        IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
+        Simulation Telemetry TestSupport Wire
         """),
     tests(
         "Tests/Edge/GatewayTests",

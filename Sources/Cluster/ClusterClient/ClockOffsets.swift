@@ -73,8 +73,7 @@ package struct ClockOffsets: Equatable, Sendable {
         self.voters.count { $0 == self.node || self.base(of: $0, at: now) != nil }
     }
 
-    /// Returns the median, or the lower of two: time may pause harmlessly, but can never go back
-    /// once it has run ahead.
+    /// Returns the median, or the lower of two, since a clock that is ahead does more harm.
     private func median(own: Int64, at now: Instant) -> Int64? {
         let known = self.voters.compactMap { $0 == self.node ? own : self.base(of: $0, at: now) }
         guard known.count > self.voters.count / 2 else { return nil }

@@ -398,16 +398,25 @@ package actor MetaNode {
         driver.syncNotes = change.role == .leader ? SyncNoteTable(term: change.term) : nil
         guard change.role == .leader else { return }
         self.counters.electionsWon.add()
+        let isCurrent = !driver.replica.unappliedEntries.contains { $0.kind == .command }
+        driver.logClock.becameLeader(isCurrent: isCurrent, at: self.environment.now)
         if let bootstrap = self.settings.bootstrap {
             let entry = BootstrapEntry(
                 group: group, bootstrap: bootstrap, administrator: self.settings.administrator)
             self.loop.spawn { await entry.propose(through: self) }
         }
-        guard group != .system else { return }
         LeaderContext(self, group, change.term).startDuties()
     }
 
     // MARK: Status
+
+    func clockReading(of group: GroupID) -> ClockReading? {
+        self.groups[group].flatMap { self.clockWatch.reading(of: $0) }
+    }
+
+    func noteClock(error: Duration, of group: GroupID) {
+        self.groups[group]?.logClock.error = error
+    }
 
     func leads(_ group: GroupID) -> Bool {
         !self.isStopped && self.groups[group]?.replica.role == .leader

@@ -32,7 +32,7 @@ extension ClusterStatus {
                 + removed.intersection(self.groups.flatMap(\.voters)).sorted()
                 .map { "node \($0) was removed, and its votes are still being reassigned" }
         case .replicaDamaged: self.onEachNode { $0.groups.compactMap(Self.damage) }
-        case .clockSkew: self.onEachNode(Self.clockSkew)
+        case .clockSkew: self.onEachNode(Self.clockSkew) + self.wrongDate
         case .certificateExpiring: self.onEachNode { $0.certificates.compactMap(Self.expiry) }
         case .scrubErrors:
             self.onEachNode { report in
@@ -42,6 +42,13 @@ extension ClusterStatus {
         case .backupTooOld:
             self.oldBackup + self.onEachNode { $0.isBackupFailing ? ["could not create one"] : [] }
         }
+    }
+
+    private var wrongDate: [String] {
+        let errors = self.reports.flatMap(\.groups).map(\.clockErrorSeconds)
+        guard let error = errors.first(where: { $0 != 0 }) else { return [] }
+        let span = Self.span(error.magnitude)
+        return ["the date " + (error > 0 ? "jumped \(span) ahead" : "is \(span) behind the log")]
     }
 
     private var oldBackup: [String] {

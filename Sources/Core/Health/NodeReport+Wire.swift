@@ -69,6 +69,7 @@ extension NodeReport.Replica: WireMessage {
         writer.write(self.commit)
         writer.write(self.isRecovering)
         writer.write(self.isFenced)
+        writer.write(self.clockErrorSeconds)
         writer.writeArray(self.differsFrom) { $0.write($1) }
         writer.writeOptional(self.repairs) { $1.encode(into: &$0) }
     }
@@ -83,6 +84,7 @@ extension NodeReport.Replica: WireMessage {
         self.commit = try reader.read()
         self.isRecovering = try reader.readBool()
         self.isFenced = try reader.readBool()
+        self.clockErrorSeconds = try reader.read()
         self.differsFrom = try reader.readNodes()
         self.repairs = try reader.readIfPresent()
     }

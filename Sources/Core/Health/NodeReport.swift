@@ -63,6 +63,8 @@ package struct NodeReport: Codable, Equatable, Sendable {
         package var isRecovering = false
         /// Whether the state contradicts the majority's.
         package var isFenced = false
+        /// How far the date seems to be ahead of the group's history, or behind if negative.
+        package var clockErrorSeconds: Int64 = 0
         /// The nodes whose state differs from this one's.
         package var differsFrom: [UInt32] = []
         /// The group's pending copies, once this replica has counted them as its leader.

@@ -226,9 +226,9 @@ extension DriveAccess {
         return (count, links)
     }
 
-    /// Checks the edge's clock, because a group's time doesn't advance while the group is idle.
+    /// Checks cluster time, because a group's time doesn't advance while the group is idle.
     private func hasExpired(_ link: DriveLink) -> Bool {
-        link.expires.map { $0 <= self.environment.wallClock } ?? false
+        link.expires.map { $0 <= self.clusterTime } ?? false
     }
 
     /// Checks that the link's creator could still create it, and that its item exists.

@@ -29,8 +29,8 @@ package final class DriveAccess: Sendable {
     /// The process-wide instance, if this one belongs to a request.
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
-    /// The time at which reads judge locks. It is the cluster's, since commands use that too.
-    package var lockTime: Timestamp { self.objects.metadata.cluster.clock.time }
+    /// The time at which reads judge expiry. It is the cluster's, since commands use that too.
+    package var clusterTime: Timestamp { self.objects.metadata.cluster.clock.time }
 
     package init(
         _ objects: ObjectAccess, registry: MetricsRegistry = MetricsRegistry(),
@@ -232,7 +232,7 @@ package final class DriveAccess: Sendable {
         var query = UploadPreflightQuery(
             for: upload.stated.sizeBytes ?? 0, at: upload.path, in: upload.drive, by: upload.subject
         )
-        query.now = self.lockTime
+        query.now = self.clusterTime
         query.precondition = upload.precondition
         query.createsParents = upload.createsParents
         if let refusal = try await self.query(query, deadline: deadline).refusal {

@@ -86,7 +86,7 @@ package struct DriveHandle<Failure: Error> {
 
     /// Returns the locks that cover an item or are on its descendants.
     package func locks(of path: ItemPath) async throws(Failure) -> FoundLocks {
-        let now = self.access.lockTime
+        let now = self.access.clusterTime
         return try await self.query(LocksQuery(path, in: self.name, for: self.subject, at: now))
     }
 

@@ -99,7 +99,7 @@ package struct DriveJobs: Sendable {
         let sums = source.item.sums
         return DriveJob(
             self.drives.environment.randomNumber(), of: self.subject.user,
-            started: self.drives.environment.wallClock,
+            started: self.drives.clusterTime,
             source: DriveItem(source.item.number, in: drive), sourceChange: source.item.change,
             target: DriveItem(folder.item.number, in: targetDrive), name: name, isMove: isMove,
             totalItems: (sums?.files ?? 0) + (sums?.folders ?? 0) + 1,
@@ -124,7 +124,7 @@ package struct DriveJobs: Sendable {
         try await self.authorize(deadline: deadline)
         var job = DriveJob(
             self.drives.environment.randomNumber(), of: self.subject.user,
-            started: self.drives.environment.wallClock,
+            started: self.drives.clusterTime,
             source: folder, sourceChange: item.change, target: folder,
             name: item.number == .root ? ItemName(drive.text) ?? item.name : item.name,
             isMove: false, totalItems: UInt64(rewind.plan.rounds.joined().count), totalBytes: 0)
@@ -143,7 +143,7 @@ package struct DriveJobs: Sendable {
     package func jobs(deadline: Instant) async throws(DriveError) -> [DriveJob] {
         var jobs = try await self.drives.query(JobsQuery(of: self.subject.user), deadline: deadline)
         for place in jobs.indices where jobs[place].state == .running {
-            let silence = self.drives.environment.wallClock - jobs[place].updated
+            let silence = self.drives.clusterTime - jobs[place].updated
             guard silence > ResumeJobsMessage.stallTimeout else { continue }
             do throws(DriveError) {
                 jobs[place] = try await self.run(jobs[place], isResumed: true)

@@ -26,7 +26,7 @@ package struct FolderRewind: Sendable {
     private var deadline: Instant { self.drives.environment.now + Self.stepTimeout }
 
     private var oldestTime: Timestamp {
-        self.drives.environment.wallClock + (.zero - CatalogLimits.historyLifetime)
+        self.drives.clusterTime + (.zero - CatalogLimits.historyLifetime)
     }
 
     /// A plan, and what describes it to the user.
@@ -43,11 +43,14 @@ package struct FolderRewind: Sendable {
     package func preview(
         to time: Timestamp, onPage: () async throws(DriveError) -> Void = {}
     ) async throws(DriveError) -> Preview {
-        let now = self.drives.environment.wallClock
-        var history = RewindHistory(of: self.folder.number, at: time)
+        let now = self.drives.clusterTime
+        var history = RewindHistory(of: self.folder.number, at: time, now: now + .seconds(60))
         let last = try await self.read(since: max(time, self.oldestTime)) {
             (page) async throws(DriveError) in
-            guard max(page.earliest, self.oldestTime) <= time, time <= now else {
+            // A time in the future is valid if a wrong clock has dated a change after it.
+            guard max(page.earliest, self.oldestTime) <= time,
+                time <= now || page.firstUndone != .max, !page.isTooEarly
+            else {
                 throw .refused(.outsideHistory)
             }
             history.add(page)

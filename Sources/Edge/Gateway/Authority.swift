@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -80,7 +81,7 @@ package struct Authority: Sendable {
                 guard let token = principal.session else { return }
                 let query = UserSessionQuery(token, in: user.slot)
                 let found = try await metadata.query(query, deadline: deadline).found
-                let now = self.access.environment.wallClock
+                let now = self.access.metadata.cluster.clock.time
                 if found?.actsAsAdministrator(at: now) == true { return }
                 refusal = .reauthenticationRequired
             }

@@ -162,6 +162,17 @@ package struct ClusterOperator: Sendable {
         throw .refused("too many nodes are being added concurrently; try again")
     }
 
+    /// Adjusts the clock of every group. It is safe to repeat.
+    package func adjustClocks(_ command: AdjustClock) async throws(OperatorError) {
+        _ = try await self.nodes()
+        for group in [.system] + self.cluster.dataGroups {
+            let result = try await self.mappingErrors { () async throws(ClusterError) in
+                try await self.cluster.propose(command, in: group, deadline: self.deadline)
+            }
+            if case .failure(let refusal) = result { throw .refused("group \(group): \(refusal)") }
+        }
+    }
+
     /// Raises the cluster's version to the newest that this program supports.
     ///
     /// - Returns: The cluster's version.

@@ -51,6 +51,7 @@ struct Subcommand: Sendable {
         UpgradeCommand.subcommand,
         LayoutCommand.subcommand,
         SlotsCommand.subcommand,
+        ClockCommand.subcommand,
         KeyCommand.subcommand,
         UserCommand.subcommand,
         TeamCommand.subcommand,

@@ -32,10 +32,13 @@ import Wire
     }
 
     private func steps(
-        _ view: CatalogView, at clock: Duration, removed: [NodeID] = []
+        _ view: CatalogView, at clock: Duration, downtime: Duration? = nil, removed: [NodeID] = []
     ) throws -> [SweepStep] {
+        let date = Self.start + clock
+        let restarted = downtime.map { ClockReading(date: date, term: Term(2), uptime: clock - $0) }
         let criteria = SweepCriteria(
-            clock: Self.start + clock, grace: .seconds(100), uploadTimeout: .seconds(100),
+            clock: restarted ?? ClockReading(steady: date), grace: .seconds(100),
+            uploadTimeout: .seconds(100),
             limit: 10, manifestLimit: 10, removed: removed)
         return SweepPlan.steps(
             for: try SweepPage(of: view, criteria), grace: criteria.grace,
@@ -55,6 +58,12 @@ import Wire
         let steps = try self.steps(view, at: .seconds(101))
         #expect(steps.map(\.kind) == [.authorise])
         #expect(steps.map(\.operation) == [Self.authorise])
+    }
+
+    @Test func `downtime does not count towards a grace period`() throws {
+        let view = try Self.view([Self.orphan])
+        #expect(try self.steps(view, at: .seconds(1_099), downtime: .seconds(1_000)) == [])
+        #expect(try self.steps(view, at: .seconds(1_100), downtime: .seconds(1_000)).count == 1)
     }
 
     @Test func `deletions are confirmed on behalf of a removed node`() throws {

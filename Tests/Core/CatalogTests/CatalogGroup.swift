@@ -14,6 +14,7 @@ final class CatalogGroup {
     private(set) var time = Timestamp(milliseconds: 1_000_000)
     /// Draws the history IDs. Without it they are 0, so versions and item numbers are predictable.
     var histories: SeededGenerator?
+    private var skew = Duration.zero
     private var nextSequence: [SessionID: UInt64] = [:]
 
     init(_ group: GroupID = GroupID(1)) { self.catalog = Catalog(group: group) }
@@ -48,11 +49,20 @@ final class CatalogGroup {
 
     func pass(_ time: Duration) { self.time = self.time + time }
 
+    /// Changes the date without any uptime passing.
+    func jump(_ span: Duration) { (self.time, self.skew) = (self.time + span, self.skew + span) }
+
+    var reading: ClockReading {
+        ClockReading(
+            date: self.time, term: Term(1),
+            uptime: .milliseconds(self.time.milliseconds) - self.skew)
+    }
+
     @discardableResult
     func apply(_ commands: [CatalogCommand], at clock: Timestamp? = nil) throws -> Executed {
         self.index = self.index.next
         let executed = try self.catalog.execute(
-            commands, at: self.index, clock: clock ?? self.time,
+            commands, at: self.index, clock: clock ?? self.time, skew: self.skew,
             history: self.histories?.next() ?? 0, reading: self.store)
         try self.store.write(executed.batch, .unlogged)
         return executed

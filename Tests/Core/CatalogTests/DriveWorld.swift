@@ -131,7 +131,7 @@ final class DriveWorld {
 
     /// Removes all expired rows, as the leader would.
     func expireRows() throws {
-        while let due = try ExpireRows.due(at: self.group.time, in: self.group.view) {
+        while let due = try ExpireRows.due(at: self.group.reading, in: self.group.view) {
             try self.group.apply(operation: AnyCommand(due))
         }
     }

@@ -40,7 +40,8 @@ import Wire
         var entries: [[CommandResult]] = []
         while !proposals.isEmpty {
             let evaluation = try group.catalog.evaluate(
-                Array(proposals), at: group.index.next, clock: group.time, reading: group.store)
+                Array(proposals), at: group.index.next, clock: ClockReading(steady: group.time),
+                reading: group.store)
             try group.apply(payload: evaluation.payload)
             entries.append(evaluation.results)
             proposals = proposals.dropFirst(evaluation.results.count)
@@ -64,7 +65,8 @@ import Wire
         let group = try CatalogGroup.withBucket()
         #expect(throws: StoreError.corrupt("bad block")) {
             try group.catalog.evaluate(
-                [[group.command(put("a"))]], at: group.index.next, clock: group.time,
+                [[group.command(put("a"))]], at: group.index.next,
+                clock: ClockReading(steady: group.time),
                 reading: FailingReader(group.store))
         }
     }

@@ -41,6 +41,20 @@ import Testing
         return nil
     }
 
+    @Test(arguments: [false, true])
+    func `a lock lasts for its timeout, however the clock jumps`(isCorrected: Bool) throws {
+        let (group, jump) = (self.world.group, Duration.seconds(400 * 86_400))
+        if isCorrected { group.jump(jump) }
+        try self.lock("top/b")
+        group.jump(isCorrected ? jump * -1 : jump)
+        try self.world.expireRows()
+        group.pass(.seconds(59))
+        #expect(try self.refusal(self.put("top/b")) == .locked)
+        #expect(try self.locks().map(\.expires) == [group.time + .seconds(1)])
+        group.pass(.seconds(1))
+        #expect(try self.refusal(self.put("top/b")) == nil)
+    }
+
     private func presenting(_ numbers: Int..., as name: UserName) -> Subject {
         var subject = Subject(name)
         subject.lockTokens = numbers.map(Self.token)

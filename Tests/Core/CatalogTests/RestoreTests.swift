@@ -12,6 +12,7 @@ import Wire
         AnyCommand(RecordRestore(source: "monday", isFinished: false)), AnyCommand(Self.vacate),
         AnyCommand(
             MarkDrivesRestored(in: photosSlots, at: Timestamp(milliseconds: 5), from: photos)),
+        AnyCommand(AdjustClock.advance(seconds: 60)), AnyCommand(AdjustClock.accept),
     ]
     static let queries = [AnyQuery(RestoreQuery()), AnyQuery(VacancyQuery(Self.vacate))]
 
@@ -72,8 +73,10 @@ import Wire
     private let bob = user("bob")
     private let crew = user("crew")
 
-    private func restored(_ groups: CatalogGroup...) throws -> CatalogGroup {
-        var survey = RestoreSurvey()
+    private func restored(_ groups: CatalogGroup..., after delay: Duration = .zero) throws
+        -> CatalogGroup
+    {
+        var survey = RestoreSurvey(at: groups[0].time)
         var rows: [(name: SlotRowName, value: [UInt8])] = []
         for group in groups {
             for family in CatalogFamilies.all {
@@ -90,6 +93,7 @@ import Wire
         let plan = RestorePlan(survey, backupTime: groups[0].time, started: Self.started)
         let restored = try rows.flatMap { try plan.rows(for: $0.name, $0.value) }
         let target = CatalogGroup()
+        target.pass(delay)
         for slot in Set(restored.compactMap(\.name.slot)).sorted() {
             let (slots, epoch) = (SlotRange(first: slot, last: slot), Epoch(2))
             let batch = restored.filter { $0.name.slot == slot }.map(Self.imported)
@@ -98,10 +102,24 @@ import Wire
                 ImportRows(slots: slots, epoch: epoch, batch: 0, rows: batch))
             #expect(outcome == .rowsImported(batches: 1))
             _ = try target.decide(
-                AdoptSlots(slots: slots, epoch: epoch, versionFloor: plan.versionFloor))
+                AdoptSlots(
+                    slots: slots, epoch: epoch, versionFloor: plan.versionFloor, clock: survey.clock
+                ))
         }
         try target.open(client)
         return target
+    }
+
+    @Test func `the trash is as old after a restore as it was in the backup`() throws {
+        let old = try DriveWorld()
+        try old.trashFile()
+        try old.run(days: 10)
+        try old.jump(days: 100)
+        let world = try DriveWorld(try self.restored(old.group, after: .seconds(500 * 86_400)))
+        try world.run(days: 19)
+        #expect(try world.trashCount() == 1)
+        try world.run(days: 1)
+        #expect(try world.trashCount() == 0)
     }
 
     private static func imported(_ row: RestoredRow) -> ImportedRow {

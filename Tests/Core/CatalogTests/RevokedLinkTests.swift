@@ -75,18 +75,27 @@ import Testing
         for number in 0..<5 as Range<UInt64> {
             try group.send(Self.revoke(number, expiresAfter: 10))
         }
-        try group.send(Self.revoke(9, expiresAfter: 1_000))
+        try group.send(Self.revoke(9, expiresAfter: 100_000))
         group.pass(.seconds(10) + CatalogLimits.revokedLinkMargin)
-        try group.send(Self.revoke(10, expiresAfter: 1_000))
+        try group.open(client)
+        try group.send(Self.revoke(10, expiresAfter: 100_000))
         #expect(try Self.links(group).revokedCount == 7, "an edge's clock may lag")
         group.pass(.seconds(1))
-        try group.send(Self.revoke(11, expiresAfter: 1_000))
+        try group.send(Self.revoke(11, expiresAfter: 100_000))
         let left = try group.view.revokedLinks(of: photos, limit: 10)
         #expect(left.map(\.number) == [9, 10, 11])
         #expect(try Self.links(group).revokedCount == 3)
         let before = try Self.links(group)
         #expect(try group.send(Self.revoke(12, expiresAfter: 5)) == .linkRevoked)
         #expect(try Self.links(group) == before, "the link has already expired")
+    }
+
+    @Test func `a clock that is ahead neither drops nor ignores a revocation`() throws {
+        let group = try CatalogGroup.withBucket()
+        try group.send(Self.revoke(1))
+        group.jump(.seconds(400 * 86_400))
+        try group.send(Self.revoke(2))
+        #expect(try group.view.revokedLinks(of: photos, limit: 10).map(\.number) == [1, 2])
     }
 
     @Test func `a full list refuses more, until the epoch is raised`() throws {

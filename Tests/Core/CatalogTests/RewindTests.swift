@@ -116,6 +116,29 @@ extension RewindPlan {
 }
 
 @Suite struct RewindTests {
+    @Test(arguments: [400 * 24, 8, -8])
+    func `a rewind keeps what was changed earlier under a wrong clock`(hours: Int) throws {
+        let world = try DriveWorld()
+        try world.run(days: 1)
+        try world.save("a", 1)
+        try world.save("gone", 1)
+        let (first, original) = (world.moment(), try world.snapshot())
+        try world.save("a", 2)
+        world.group.jump(.seconds(hours * 3_600))
+        try world.save("a", 3)
+        try world.save("new/b", 4)
+        try world.move("a", to: "new/a")
+        try world.change(world.delete(path("gone")))
+        world.group.jump(.seconds(hours * -3_600))
+        let good = world.moment()
+        try world.save("new/a", 5, 6)
+        try world.change(world.delete(path("new/b")))
+        try world.rewind(to: good)
+        #expect(try world.snapshot() == ["new": -1, "new/a": 3, "new/b": 4])
+        try world.rewind(to: first)
+        #expect(try world.snapshot() == original)
+    }
+
     @Test(arguments: 0..<UInt64(40))
     func `a rewind reaches any earlier state, and its undo the state before`(seed: UInt64) throws {
         let world = try DriveWorld()

@@ -36,7 +36,7 @@ import Wire
         let six = "0600000000000000"
         let name = "0b" + "03000000" + "000307"
         let golden = [
-            "a0" + slots + two + "0500000000000000", "a1" + slots + two, "a2" + slots + two,
+            "a0" + slots + two + "050000000000000000", "a1" + slots + two, "a2" + slots + two,
             "a3" + slots + two,
             "a4" + slots + two + "0100000000000000" + "01" + "02000000" + name + "01" + "01000000"
                 + "09"

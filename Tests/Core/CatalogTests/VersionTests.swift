@@ -232,7 +232,7 @@ import Testing
         func due(after last: ObjectKey?, limit: Int) throws -> (keys: [ObjectKey], next: ObjectKey?)
         {
             let found = try group.view.keysToExpire(
-                in: unwrap(group.view.bucket(photos)), after: last, at: group.time, limit: limit)
+                in: unwrap(group.view.bucket(photos)), after: last, at: group.reading, limit: limit)
             return (found.due.map(\.key), found.next)
         }
         #expect(try due(after: nil, limit: 10).keys.isEmpty, "versions are kept indefinitely")

@@ -59,3 +59,9 @@ def test_a_scrub_reports_each_store(node):
     assert result.startswith("node 1: last scrub finished") and result.endswith(" 0 bad")
     assert node.admin("scrub", "status", "--node", "1") == result
     assert "9" in node.admin("scrub", "--node", "9", fails=True)
+
+
+def test_the_operator_can_confirm_the_date(node):
+    assert node.admin("clock", "advance", "--last", "400d") == "advanced the age clock"
+    assert node.admin("clock", "accept") == "accepted the date"
+    assert "--last" in node.admin("clock", "advance", fails=True)

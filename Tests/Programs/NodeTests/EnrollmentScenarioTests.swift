@@ -80,6 +80,20 @@ struct EnrollmentScenarioTests {
         #expect(try !cluster.chain(3).validity.contains(cluster.now))
     }
 
+    @Test(arguments: [400, -400])
+    func `certificates from a wrong clock are replaced once it is corrected`(days: Int) throws {
+        let cluster = try TLSCluster(nodeCount: 3)
+        cluster.pass(.seconds(20))
+        cluster.skip(days: days)
+        cluster.pass(.seconds(20))
+        cluster.skip(days: -days)
+        let areValid = try cluster.wait(.seconds(40)) {
+            try [1, 2, 3].flatMap { try [cluster.chain($0), cluster.serverChain($0)] }
+                .allSatisfy { $0.validity.contains(cluster.now) }
+        }
+        #expect(areValid)
+    }
+
     @Test func `a new intermediate and master key reach a node that was down`() throws {
         let cluster = try TLSCluster(nodeCount: 3)
         cluster.pass(.seconds(20))

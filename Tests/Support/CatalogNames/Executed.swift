@@ -13,10 +13,14 @@ package struct Executed: Equatable, Sendable {
 
 extension Catalog {
     /// Evaluates commands, and applies the encoded entry. The caller writes the batch.
+    ///
+    /// - Parameter skew: The sum of the jumps of `clock`. All other time counts as uptime.
     package func execute(
-        _ commands: [CatalogCommand], at index: LogIndex, clock: Timestamp,
+        _ commands: [CatalogCommand], at index: LogIndex, clock: Timestamp, skew: Duration = .zero,
         history: UInt64 = 0, reading state: any OrderedReader
     ) throws(StoreError) -> Executed {
+        let clock = ClockReading(
+            date: clock, term: Term(1), uptime: .milliseconds(clock.milliseconds) - skew)
         let evaluation = try self.evaluate(
             [commands], at: index, clock: clock, history: history, reading: state)
         let applied = try self.apply(

@@ -69,7 +69,6 @@ package struct BackupRun: Sendable {
 
     func create(under lease: HeldLease, interval: Duration?) async throws(BackupError) -> Created {
         var progress = Progress(self.environment, to: self.report)
-        // Log time won't do, because it stands still after a clock has been ahead.
         let time = self.cluster.clock.time
         var views = try await self.openViews(under: lease)
         let repository = try await Repository.openOrCreate(
@@ -97,7 +96,7 @@ package struct BackupRun: Sendable {
         try await lease.confirm()
         try await repository.add(backup)
         let status = BackupStatus(
-            time: backup.position, interval: interval, masterKeys: self.masterKeys.ids)
+            time: backup.time, interval: interval, masterKeys: self.masterKeys.ids)
         _ = try await BackupError.mapping { () async throws(ClusterError) in
             try await self.cluster.submitWithoutSession(
                 RecordBackup(status), deadline: self.environment.now + HeldLease.callTimeout)

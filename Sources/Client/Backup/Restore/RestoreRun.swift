@@ -84,7 +84,8 @@ package struct RestoreRun: Sendable {
         for key in survey.signerKeys { try await self.add(key) }
         for range in vacant {
             let adopt = AdoptSlots(
-                slots: range.slots, epoch: restore.epoch, versionFloor: plan.versionFloor)
+                slots: range.slots, epoch: restore.epoch, versionFloor: plan.versionFloor,
+                clock: survey.clock)
             guard case .slotsAdopted = try await self.decide(adopt, in: range.group) else {
                 throw .restoreRefused(.slotsBusy)
             }
@@ -96,7 +97,8 @@ package struct RestoreRun: Sendable {
     // MARK: Rows
 
     private func survey() async throws(BackupError) -> RestoreSurvey {
-        var survey = RestoreSurvey()
+        let backup = self.reader.backup
+        var survey = RestoreSurvey(at: backup.groups.map(\.applied.time).min() ?? backup.time)
         for group in self.reader.backup.groups {
             var cursor = try await self.reader.rows(of: group, in: CatalogFamilies.rows)
             while let rows = try await cursor.next() {

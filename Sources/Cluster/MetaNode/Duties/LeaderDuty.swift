@@ -74,7 +74,9 @@ struct LeaderContext: Sendable {
     }
 
     func startDuties() {
-        for duty in Self.duties { self.meta.loop.spawn { await duty.perform(self) } }
+        // Group 0 has no expiring rows, but must log its clock too.
+        let duties: [any LeaderDuty.Type] = self.group == .system ? [RowExpiry.self] : Self.duties
+        for duty in duties { self.meta.loop.spawn { await duty.perform(self) } }
     }
 
     var environment: any Environment { self.meta.environment }
@@ -87,6 +89,8 @@ struct LeaderContext: Sendable {
     var now: Instant { self.environment.now }
     /// Cluster time, or `nil` while the clock offset is unknown.
     var time: Timestamp? { self.meta.clock.verdict.boundedTime }
+    /// The clocks by which to judge ages, or `nil` while they are unknown.
+    var reading: ClockReading? { get async { await self.meta.clockReading(of: self.group) } }
     /// The latest known layout, if any.
     var layout: Layout? { self.meta.layout() }
     /// The group's state, or `nil` if the replica was removed.
@@ -96,6 +100,10 @@ struct LeaderContext: Sendable {
         self.meta.activity.deletionGrace(by: self.settings.sweep, at: self.now)
     }
     var groupTable: GroupTable? { get async { await self.meta.knownGroupTable() } }
+
+    func noteClock(error: Duration) async {
+        await self.meta.noteClock(error: error, of: self.group)
+    }
 
     // MARK: Leadership
 

@@ -49,8 +49,14 @@ package struct PlacementPlan: Sendable {
             }
             return
         }
-        let due = max(clock, self.applied.time) + settings.grace * -1
-        for key in try view.oldest(in: .unplaced, through: due, limit: self.limit) {
+        let now = max(clock, self.applied.time)
+        var due = try view.oldest(
+            in: .unplaced, through: now + settings.grace * -1, limit: self.limit)
+        // What was queued while the clock was ahead must not wait for that date.
+        due += try view.oldest(
+            in: .unplaced, from: now + .seconds(1), through: Timestamp(milliseconds: .max),
+            limit: self.limit - due.count)
+        for key in due {
             if let row = try view.chunk(key.name, in: key.slot) { self.examine(at: row, key) }
         }
         let scanStart = try self.resume(scan, over: view, rows: settings.rowsPerStep)

@@ -4,7 +4,7 @@ import OrderedStorage
 import Primitives
 
 /// Expires sessions, trashed items and old file versions, from the head of the group's expiry
-/// queue.
+/// queues. It also logs the clock of an idle group, and notices a wrong date.
 struct RowExpiry: LeaderDuty {
     static let name = "row expiry"
     private let lead: LeaderContext
@@ -18,11 +18,12 @@ struct RowExpiry: LeaderDuty {
     mutating func defaultPause() -> Duration { Self.pause }
 
     mutating func step() async throws(StoreError) -> Duration? {
-        guard let time = self.lead.time else { return nil }
-        let due = try await self.lead.read { (view) throws(StoreError) in
-            try ExpireRows.due(at: time, in: view)
+        guard let reading = await self.lead.reading else { return nil }
+        let found = try await self.lead.read { (view) throws(StoreError) in
+            (clock: try view.clock(at: reading), due: try ExpireRows.due(at: reading, in: view))
         }
-        guard let due, let rows = due else { return nil }
+        await self.lead.noteClock(error: found?.clock.error(of: reading.date) ?? .zero)
+        guard let rows = found?.due else { return nil }
         return await self.lead.propose([AnyCommand(rows)]) == nil ? nil : Self.shortPause
     }
 }

@@ -239,8 +239,13 @@ struct SlotMover: LeaderDuty {
     }
 
     private func adopt(_ move: SlotMove, above floor: UInt64) async throws(MoveError) {
+        let clock: GroupClock?
+        do throws(StoreError) {
+            clock = try await self.lead.read { (view) throws(StoreError) in try view.clock() }
+        } catch { throw .unanswered }
+        guard clock != nil else { throw .over }
         let result = try await self.ask(
-            AdoptSlots(slots: move.slots, epoch: move.adoption, versionFloor: floor),
+            AdoptSlots(slots: move.slots, epoch: move.adoption, versionFloor: floor, clock: clock),
             in: move.to, timeout: self.settings.gapTimeout)
         guard result == .slotsAdopted(move.adoption) else { throw .refused(CommandResult(result)) }
     }

@@ -80,7 +80,7 @@ package struct SweepStep: Equatable, Sendable {
 package struct SweepCriteria: Sendable {
     /// The leader's clock. Log time stands still in a group without writes, until the sweep's own
     /// entry advances it.
-    package let clock: Timestamp
+    package let clock: ClockReading
     package let grace: Duration
     /// How long an upload may wait for its next part.
     package let uploadTimeout: Duration
@@ -92,7 +92,7 @@ package struct SweepCriteria: Sendable {
     package let removed: [NodeID]
 
     package init(
-        clock: Timestamp, grace: Duration, uploadTimeout: Duration, limit: Int,
+        clock: ClockReading, grace: Duration, uploadTimeout: Duration, limit: Int,
         manifestLimit: Int, removed: [NodeID]
     ) {
         self.clock = clock
@@ -107,21 +107,22 @@ package struct SweepCriteria: Sendable {
 extension SweepPage {
     /// Reads the queues. Blocking.
     package init(of view: CatalogView, _ criteria: SweepCriteria) throws(StoreError) {
-        let now = max(criteria.clock, try view.applied()?.time ?? criteria.clock)
-        self.abandonedSince = now + criteria.uploadTimeout * -1
+        let clock = try view.clock(at: criteria.clock)
+        self.abandonedSince = clock.date(aged: criteria.uploadTimeout)
         self.abandoned = try view.abandonedUploads(
             untouchedSince: self.abandonedSince, limit: criteria.manifestLimit)
         // Keep a manifest for a while, since an active reader loads its parts lazily.
         self.unreferenced = try view.unreferencedManifests(
-            before: now + criteria.grace / -2, limit: criteria.manifestLimit)
+            before: clock.date(aged: criteria.grace / 2), limit: criteria.manifestLimit)
         self.markable = try view.oldest(
-            in: .unreferenced, through: now + criteria.grace / -2, limit: criteria.limit)
-        if try !view.isDeletionSuspended(at: now) {
+            in: .unreferenced, through: clock.date(aged: criteria.grace / 2), limit: criteria.limit)
+        if try !view.isDeletionSuspended(by: clock) {
             self.deletable = try view.oldest(
-                in: .markedForDeletion, through: now + criteria.grace * -1, limit: criteria.limit)
+                in: .markedForDeletion, through: clock.date(aged: criteria.grace),
+                limit: criteria.limit)
         }
         self.forgettable = try view.oldest(
-            in: .deleted, through: now + CatalogLimits.tombstoneLifetime * -1,
+            in: .deleted, through: clock.date(aged: CatalogLimits.tombstoneLifetime),
             limit: criteria.limit)
         for node in criteria.removed {
             let list = ListDeletions(

@@ -30,7 +30,9 @@ struct Sweeper: LeaderDuty {
 
     /// Sweeps once, and returns whether there is a backlog.
     private func sweep() async throws(StoreError) -> Bool {
-        guard let layout = self.lead.layout, let time = self.lead.time else { return false }
+        guard let layout = self.lead.layout, let time = await self.lead.reading else {
+            return false
+        }
         let criteria = SweepCriteria(
             clock: time, grace: self.lead.deletionGrace,
             uploadTimeout: self.settings.uploadTimeout,

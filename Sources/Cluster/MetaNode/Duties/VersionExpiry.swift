@@ -36,9 +36,9 @@ struct VersionExpiry: LeaderDuty {
         if !self.hasQueuedFormerBuckets {
             self.hasQueuedFormerBuckets = try await self.queueFormerBuckets()
         }
-        guard let time = self.lead.time else { return nil }
+        guard let time = await self.lead.reading else { return nil }
         let due = try await self.lead.read { (view) throws(StoreError) in
-            try view.bucketsToExpire(by: time).map { (name) throws(StoreError) in
+            try view.bucketsToExpire(at: time).map { (name) throws(StoreError) in
                 (name, try view.bucket(name))
             }
         }
@@ -85,7 +85,7 @@ struct VersionExpiry: LeaderDuty {
     private func expireVersions(in bucket: Bucket) async throws(StoreError) -> Bool {
         var last: ObjectKey?
         repeat {
-            guard let time = self.lead.time else { return true }
+            guard let time = await self.lead.reading else { return true }
             let place = last
             let found = try await self.lead.read { (view) throws(StoreError) in
                 try view.keysToExpire(

@@ -147,7 +147,7 @@ final class Evaluator {
 
     private func start(at position: LogPosition, _ driver: GroupDriver, on meta: isolated MetaNode)
     {
-        guard let clock = meta.clockWatch.entryTime(of: driver) else {
+        guard let clock = meta.clockWatch.reading(of: driver) else {
             return self.refuseAll(.overloaded)
         }
         let proposals = self.takeProposals(driver, on: meta)

@@ -1,3 +1,4 @@
+import Catalog
 import ClusterClient
 import Consensus
 import IORuntime
@@ -41,12 +42,12 @@ final class ClockWatch {
             at: received)
     }
 
-    /// Returns the timestamp for a new entry, or `nil` if this leader does not know cluster time.
-    func entryTime(of driver: GroupDriver) -> Timestamp? {
-        guard let time = self.clock.verdict.boundedTime else { return nil }
-        let now = self.environment.now
-        driver.logClock.observe(time, at: now)
-        return driver.logClock.earliest(at: now)
+    /// Returns the clocks for a new entry, or `nil` unless this node leads and knows cluster time.
+    func reading(of driver: GroupDriver) -> ClockReading? {
+        guard let date = self.clock.verdict.boundedTime, let origin = driver.logClock.origin,
+            let term = driver.replica.nextPosition?.term
+        else { return nil }
+        return ClockReading(date: date, term: term, uptime: self.environment.now - origin)
     }
 
     /// Updates `isOff` in each heartbeat round, and returns whether it changed.

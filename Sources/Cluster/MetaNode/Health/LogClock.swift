@@ -1,20 +1,24 @@
-import IORuntime
 import Primitives
 
-/// The earliest timestamp for a group's next entry.
-///
-/// Log time can't follow clocks that are set back, and it must not stand still until they catch up:
-/// a grant would seem as old as an earlier deletion, and reveal the deleted item. So it advances at
-/// half speed meanwhile.
+/// Measures the uptime that a replica adds to its group's age clock while it leads.
 struct LogClock {
-    private var time = Timestamp(milliseconds: 0)
-    /// When `time` was observed.
+    private var time: Timestamp?
+    /// When log time last changed here.
     private var observed: Instant?
+    /// The instant from which the current leadership counts its uptime.
+    private(set) var origin: Instant?
+    /// The last `GroupClock.error` that this replica found as the leader.
+    var error = Duration.zero
 
-    func earliest(at now: Instant) -> Timestamp { self.time + (now - (self.observed ?? now)) / 2 }
-
-    /// Records the time of an entry that was proposed or applied.
+    /// Records the time of an entry that was applied.
     mutating func observe(_ time: Timestamp, at now: Instant) {
-        if time > self.earliest(at: now) { (self.time, self.observed) = (time, now) }
+        if time != self.time { (self.time, self.observed) = (time, now) }
+    }
+
+    /// A new leader that has applied its predecessor's last command counts the time since, so that
+    /// an election costs no age.
+    mutating func becameLeader(isCurrent: Bool, at now: Instant) {
+        self.origin = isCurrent ? self.observed ?? now : now
+        self.error = .zero
     }
 }

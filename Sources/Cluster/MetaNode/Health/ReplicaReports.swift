@@ -16,6 +16,9 @@ extension NodeReport.Replica {
         self.commit = status.commit.rawValue
         self.isRecovering = status.recoveryTarget != nil
         self.isFenced = driver.isFenced
+        if status.role == .leader {
+            self.clockErrorSeconds = driver.logClock.error.components.seconds
+        }
         self.differsFrom = driver.audit.differing.map(\.rawValue)
         self.repairs = repairs.map { NodeReport.Repairs($0) }
         // The count is from the leader's last step, and the layout may have changed since.

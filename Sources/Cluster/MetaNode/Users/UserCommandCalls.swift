@@ -47,6 +47,6 @@ struct UserCommandCalls: Sendable {
         ).found
         // A restricted session must not gain its user's full permissions.
         guard let signedIn, signedIn.session.mayManageAccount else { return nil }
-        return .session(signedIn, age: environment.wallClock - signedIn.session.authenticated)
+        return .session(signedIn, age: self.meta.clock.time - signedIn.session.authenticated)
     }
 }

@@ -39,7 +39,12 @@ package struct ActivityQuery: Query {
             guard entries.count < Self.maxEntries, let row = try cursor.next() else { break }
             let entry: AuditEntry = try CatalogView.decode(
                 row.value, of: CatalogFamilies.rows, row.key)
-            guard entry.time >= item.created, access.seesHistory(at: entry.time) else { break }
+            guard entry.time >= min(item.created, item.updated) else { break }
+            // After the time, keys have the change number in descending order.
+            let hidden = access.since.map {
+                CatalogKeys.audit(at: entry.time, $0.change, ordinal: .max, in: drive.name)
+            }
+            if let hidden, KeyOrder.precedes(hidden, row.key) { continue }
             // An entry for a batch of files names their folder.
             let isBatch = item.isFolder && (entry.action == .created || entry.action == .changed)
             guard entry.item == item.number, Self.actions.contains(entry.action),

@@ -4,7 +4,7 @@ internal import Wire
 
 /// An event in a drive or an account, and the user who caused it. Entries are kept for 90 days.
 package struct AuditEntry: Equatable, Sendable {
-    package let time: Timestamp
+    package internal(set) var time: Timestamp
     package let user: UserName
     package let origin: RequestOrigin
     package let action: AuditAction
@@ -80,8 +80,8 @@ enum AuditRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .audit
     static let isIndexed = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try AuditEntry(decoding: value).time + CatalogLimits.auditLifetime
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        Lifespan(from: try AuditEntry(decoding: value).time, for: CatalogLimits.auditLifetime)
     }
 }
 

@@ -31,7 +31,11 @@ package struct RecordAudit: Command {
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.drive) else { return .noSuchBucket }
-        for (ordinal, event) in self.entries.enumerated() {
+        for (ordinal, var event) in self.entries.enumerated() {
+            // The date decides how long the entry is kept, so a wrong clock must not set it.
+            if max(event.time - entry.now, entry.now - event.time) > .seconds(3_600) {
+                event.time = entry.now
+            }
             let key = CatalogKeys.audit(
                 at: event.time, entry.version, ordinal: UInt16(clamping: ordinal), in: self.drive)
             try entry.slotRows.set(AuditRows.self, key, to: event.encoded)

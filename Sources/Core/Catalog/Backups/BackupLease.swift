@@ -8,13 +8,15 @@ internal import Wire
 /// readable. In group 0 it keeps other such processes out. The row outlives the lease, so that its
 /// holder can still renew it if nobody else has held it since.
 package struct BackupLease: Equatable, Sendable {
-    /// How long a lease lasts unless it is renewed, in log time.
+    /// How long a lease lasts unless it is renewed.
     package static let lifetime = Duration.seconds(60)
     static let key = [CatalogKeys.Kind.backupLease.rawValue]
 
     /// A random number that the process has chosen.
     package let holder: UInt64
     package let expires: Timestamp
+
+    var lifespan: Lifespan { Lifespan(until: self.expires, for: Self.lifetime) }
 }
 
 /// Acquires, renews or releases a group's `BackupLease`.
@@ -46,11 +48,12 @@ package struct SetBackupLease: Command {
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let before = try entry.view.backupLease()
-        let isFree = before.map { $0.expires <= entry.now } ?? true
+        let isFree = before.map { entry.clock.hasEnded($0.lifespan) } ?? true
         guard before?.holder == self.holder || (self.action == .acquire && isFree) else {
             return .backupLeaseTaken
         }
-        let expires = self.action == .release ? entry.now : entry.now + BackupLease.lifetime
+        let expires =
+            self.action == .release ? Timestamp(milliseconds: 0) : entry.now + BackupLease.lifetime
         entry.put(
             CatalogFamilies.rows, BackupLease.key,
             BackupLease(holder: self.holder, expires: expires).row)

@@ -20,7 +20,7 @@ package struct BackupStatus: Equatable, Sendable {
     }
 }
 
-/// Records a complete backup, unless a later one is recorded.
+/// Records a complete backup, unless a later one is recorded that isn't dated in the future.
 package struct RecordBackup: Command {
     package static let rules = CommandRules(
         tag: 167, scope: .systemGroup, proposer: .metaNode, isIdempotent: true)
@@ -34,7 +34,8 @@ package struct RecordBackup: Command {
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        if self.status.time >= (try entry.view.backupStatus() ?? self.status).time {
+        let last = (try entry.view.backupStatus() ?? self.status).time
+        if self.status.time >= last || last > entry.now + GroupClock.tolerance {
             entry.put(CatalogFamilies.rows, BackupStatus.key, self.status.row)
         }
         return .backupRecorded

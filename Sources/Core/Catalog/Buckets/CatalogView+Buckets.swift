@@ -1,5 +1,5 @@
 package import OrderedStorage
-package import Primitives
+internal import Primitives
 
 /// Per-bucket state that has its own rows.
 extension CatalogView {
@@ -56,9 +56,10 @@ extension CatalogView {
     // MARK: Versions that end by time
 
     /// Returns the first buckets that are due for a scan for expired versions.
-    package func bucketsToExpire(by time: Timestamp) throws(StoreError) -> [BucketName] {
+    package func bucketsToExpire(at reading: ClockReading) throws(StoreError) -> [BucketName] {
+        let time = try self.clock(at: reading).time
         let section = SlotSection(of: VersionExpiryRows.self)
-        return try self.expiredRows(by: time) { $0 == section }.map { (row) throws(StoreError) in
+        return try self.queuedRows(of: section, through: time).map { (row) throws(StoreError) in
             try Self.parse(row.key, with: CatalogKeys.drive(ofRow:))
         }
     }

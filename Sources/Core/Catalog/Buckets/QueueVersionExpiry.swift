@@ -35,11 +35,16 @@ enum VersionExpiryRows: SlotRowKind {
     static let isIndexed = true
     static let isExpiredByDuty = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
         var reader = ByteReader(value)
-        let time = try reader.readTimestamp()
+        let (queued, due) = (try reader.readTimestamp(), try reader.readTimestamp())
         try reader.finish()
-        return time
+        return Lifespan(start: due, end: due, stamp: queued)
+    }
+
+    /// Makes the scan due now.
+    static func restamp(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
+        try entry.queueExpiry(of: try DriveView.name(ofRow: key), after: .zero)
     }
 }
 
@@ -49,6 +54,7 @@ extension OpenEntry {
         var value: [UInt8]?
         if try self.bucket(bucket)?.versionLifetime != nil {
             var writer = ByteWriter()
+            writer.write(self.now)
             writer.write(self.now + pause)
             value = writer.bytes
         }

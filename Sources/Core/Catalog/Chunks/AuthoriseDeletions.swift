@@ -22,7 +22,7 @@ package struct AuthoriseDeletions: Command {
     package typealias Outcome = ChunkOutcome
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let isSuspended = try entry.view.isDeletionSuspended(at: entry.now)
+        let isSuspended = try entry.view.isDeletionSuspended(by: entry.clock)
         return .chunks(
             try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {
@@ -32,7 +32,7 @@ package struct AuthoriseDeletions: Command {
                 case .referenced, .unreferenced: return .notMarked
                 case .authorised, .deleted: return .done
                 case .markedForDeletion(let since):
-                    guard !isSuspended, entry.now - since.time >= self.grace else {
+                    guard !isSuspended, entry.clock.age(of: since.time) >= self.grace else {
                         return .tooEarly
                     }
                     var row = before

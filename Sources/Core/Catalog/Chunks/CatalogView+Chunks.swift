@@ -26,9 +26,14 @@ extension CatalogView {
     /// Returns up to `limit` of the oldest chunks that entered a queue by `time`. Skips slots that
     /// the group doesn't own.
     package func oldest(
-        in queue: ChunkQueue, through time: Timestamp, limit: Int
+        in queue: ChunkQueue, from start: Timestamp? = nil, through time: Timestamp, limit: Int
     ) throws(StoreError) -> [ChunkKey] {
         let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.queue(queue))
+        if let start {
+            var writer = KeyWriter()
+            writer.write(start.milliseconds)
+            cursor.seek(CatalogKeys.queue(queue).start + writer.key)
+        }
         var chunks: [ChunkKey] = []
         while chunks.count < limit, let pair = try cursor.next() {
             let (key, since) = try Self.parse(pair.key, with: CatalogKeys.queued(ofKey:))
@@ -113,9 +118,9 @@ extension CatalogView {
         try self.row(CatalogFamilies.rows, BackupLease.key)
     }
 
-    /// Returns whether a backup forbids the deletion of chunks at this log time.
-    package func isDeletionSuspended(at time: Timestamp) throws(StoreError) -> Bool {
-        try self.backupLease().map { time < $0.expires } ?? false
+    /// Returns whether a backup forbids the deletion of chunks.
+    package func isDeletionSuspended(by clock: GroupClock) throws(StoreError) -> Bool {
+        try self.backupLease().map { !clock.hasEnded($0.lifespan) } ?? false
     }
 
     /// Returns the record of the last backup, or `nil` if there has been none.

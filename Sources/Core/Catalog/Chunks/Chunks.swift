@@ -34,10 +34,16 @@ struct Chunks {
     }
 
     /// Returns whether a chunk sealed at this time is too young to have been deleted and forgotten.
-    /// It compares timestamps, because subtracting untrusted ones can overflow.
     private func isRecent(_ sealed: Timestamp?) -> Bool {
         guard let sealed else { return false }
-        return sealed > self.entry.now + (.zero - CatalogLimits.newChunkLifetime)
+        let (entry, limit) = (self.entry, CatalogLimits.newChunkLifetime)
+        // Edges stamp by cluster time, even while the log ignores it.
+        if limit * -1 < entry.reading.date - sealed, entry.reading.date - sealed < limit {
+            return true
+        }
+        // A date from a jump that was undone says nothing about the chunk's age.
+        let isUndone = entry.now + limit <= sealed && sealed < entry.clock.undone + limit
+        return entry.now - sealed < limit && !isUndone
     }
 
     /// Adds a reference to each chunk, and indexes those with a fingerprint for deduplication.

@@ -18,7 +18,9 @@ package struct ForgetChunks: Command {
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let row = try entry.view.chunk(key.name, in: key.slot) else { return .done }
                 guard case .deleted(let time) = row.lifecycle else { return .notMarked }
-                guard entry.now - time >= CatalogLimits.tombstoneLifetime else { return .tooEarly }
+                guard entry.clock.age(of: time) >= CatalogLimits.tombstoneLifetime else {
+                    return .tooEarly
+                }
                 try entry.chunks.setRow(of: key, to: nil, from: row)
                 return .done
             })

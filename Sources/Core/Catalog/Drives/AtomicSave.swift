@@ -129,7 +129,7 @@ struct AtomicSave {
             try tree.detach(original, of: place.folders)
             var renamed = original
             renamed.name = name
-            renamed.moved = entry.now
+            (renamed.moved, renamed.placedChange) = (entry.now, entry.version)
             renamed.markUpdated(by: subject.user, entry)
             try tree.write(renamed, from: original)
             let path = ItemPath(from: original.number)
@@ -162,7 +162,7 @@ struct AtomicSave {
 
     private func forgetExpired() {
         let now = self.tree.entry.now
-        self.tree.drive.backups.removeAll { $0.time + Self.window <= now }
+        self.tree.drive.backups.removeAll { $0.time + Self.window <= now || $0.time > now }
     }
 }
 

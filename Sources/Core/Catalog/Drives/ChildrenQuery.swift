@@ -40,7 +40,7 @@ package struct ChildrenQuery: Query {
         else { return .absent }
         var page = FolderPage(folder: LocatedItem(folder, in: found.folders, for: access))
         // The caller drops expired locks, since log time stands still in an idle group.
-        let locks = LockView(view, self.drive, try drive.row(), at: Timestamp(milliseconds: 0))
+        let locks = try LockView(view, self.drive, drive.row(), at: Timestamp(milliseconds: 0))
         if found.isPresent { page.locks = try locks.covering(found.items) }
         guard folder.isFolder, self.limit > 0 else { return .found(page) }
         let prefix = CatalogKeys.children(of: folder.number, in: self.drive)

@@ -63,7 +63,7 @@ package struct DeleteFileVersions: ScopedCommand {
             // Hidden versions from another drive count against this drive's allowance, so delete
             // them too.
             guard
-                access.seesHistory(at: version.replaced)
+                access.seesHistory(at: version.replacedChange)
                     || version.isReadable(by: self.subject, with: access)
             else { continue }
             try tree.allowance.deleteVersion(at: row.key)

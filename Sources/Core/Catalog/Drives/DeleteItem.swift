@@ -93,7 +93,7 @@ extension DriveTree {
             return try self.access(of: subject, to: [item]) == nil ? .noSuchItem : .forbidden
         }
         guard access.role >= .editor else { return .forbidden }
-        if case .deleted(let time, _) = item.state, !access.seesHistory(at: time) {
+        if case .deleted = item.state, !access.seesHistory(at: item.placedChange) {
             return .noSuchItem
         }
         return nil
@@ -105,6 +105,7 @@ extension DriveTree {
         try self.detach(item, of: folders)
         var deleted = item
         deleted.state = .deleted(at: self.entry.now, by: user)
+        deleted.placedChange = self.entry.version
         deleted.recordChange(self.entry.version)
         try self.write(deleted, from: item)
         self.drive.trashBytes = self.drive.trashBytes.adding(Int64(clamping: item.bytes))

@@ -26,6 +26,9 @@ package struct Grant: Equatable, Sendable {
     package let change: VersionID
     /// When the grant is revoked, or `nil` if it never expires.
     package internal(set) var expires: Timestamp?
+    /// Once the recipient has been told of the expiry, the date when the row should be old enough
+    /// to delete. Until then, a corrected clock brings the grant back.
+    var keptUntil: Timestamp?
 
     var moment: DriveMoment { DriveMoment(time: self.granted, change: self.change) }
 }
@@ -80,8 +83,8 @@ struct ItemAccess {
 
     /// Adds a grant on an item further down the path. The strongest role wins.
     ///
-    /// - Parameter deletion: The earliest time at which an ancestor of the item went to the trash.
-    mutating func add(_ grant: Grant, on item: ItemNumber, belowDeletionAt deletion: Timestamp?) {
+    /// - Parameter deletion: The earliest change by which an ancestor went to the trash.
+    mutating func add(_ grant: Grant, on item: ItemNumber, belowDeletionAt deletion: VersionID?) {
         // An uploader can't read, so that role reveals neither history nor ancestors.
         if grant.role >= .viewer {
             if self.role == .uploader {
@@ -119,8 +122,10 @@ struct ItemAccess {
         return access.role >= .viewer || access.mayAdd ? access : nil
     }
 
-    /// Returns whether the user may see content that was deleted or replaced at `time`.
-    func seesHistory(at time: Timestamp) -> Bool { self.since.map { $0.time <= time } ?? true }
+    /// Returns whether the user may see content that was deleted or replaced by a change.
+    func seesHistory(at change: VersionID) -> Bool {
+        self.since.map { $0.change <= change } ?? true
+    }
 }
 
 extension DriveRole {
@@ -148,23 +153,23 @@ extension DriveMoment: WireMessage {
 }
 
 extension Grant: WireMessage {
-    /// Version 2 appends `expires`, and is written only if there is one.
-    private static let formatVersion: UInt8 = 2
+    private static let formatVersion: UInt8 = 1
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.expires == nil ? 1 : Self.formatVersion)
+        writer.write(Self.formatVersion)
         writer.write(self.role.rawValue)
         writer.write(self.grantedBy)
         writer.write(self.granted)
         writer.write(self.change.rawValue)
-        if let expires { writer.write(expires) }
+        for time in [self.expires, self.keptUntil] { writer.writeOptional(time) { $0.write($1) } }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.formatVersion)
+        try reader.readVersion(Self.formatVersion)
         self.init(
             role: try DriveRole(from: &reader), grantedBy: try UserName(from: &reader),
             granted: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()),
-            expires: version >= 2 ? try reader.readTimestamp() : nil)
+            expires: try reader.readBool() ? reader.readTimestamp() : nil,
+            keptUntil: try reader.readBool() ? reader.readTimestamp() : nil)
     }
 }

@@ -23,7 +23,7 @@ enum ItemRows: SlotRowKind {
         return IndexEntries(keys: item.index(in: drive))
     }
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
         try Item(decoding: value).expires
     }
 
@@ -47,8 +47,9 @@ enum ItemTombstoneRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .itemTombstone
     static let isIndexed = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try ItemTombstone(decoding: value).time + CatalogLimits.itemTombstoneLifetime
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        Lifespan(
+            from: try ItemTombstone(decoding: value).time, for: CatalogLimits.itemTombstoneLifetime)
     }
 
     static func expire(
@@ -76,8 +77,9 @@ enum FileVersionRows: SlotRowKind {
             keys: [CatalogKeys.history(row, since: time, in: try CatalogKeys.drive(ofRow: key))])
     }
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try FileVersion(decoding: value).replaced + CatalogLimits.historyLifetime
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        Lifespan(
+            from: try FileVersion(decoding: value).replaced, for: CatalogLimits.historyLifetime)
     }
 
     static func expire(
@@ -105,11 +107,11 @@ extension Item {
     }
 
     /// When the item's rows are due for removal, or `nil` if it isn't deleted.
-    var expires: Timestamp? {
+    var expires: Lifespan? {
         switch self.state {
         case .present: nil
-        case .deleted(let time, _): time + CatalogLimits.historyLifetime
-        case .purged(let time): time
+        case .deleted(let time, _): Lifespan(from: time, for: CatalogLimits.historyLifetime)
+        case .purged: Lifespan(from: Timestamp(milliseconds: 0), for: .zero)
         }
     }
 
@@ -140,9 +142,9 @@ package struct ItemTombstone: Equatable, Sendable {
     package let name: ItemName
     package let time: Timestamp
     package let change: VersionID
-    /// The `Item.placed` that ended at `time`, or 0 if an earlier release wrote the row.
-    var placed = Timestamp(milliseconds: 0)
-    var isFromTrash = false
+    /// The `Item.placedChange` of the place that the item left.
+    let placed: VersionID
+    let isFromTrash: Bool
 }
 
 extension CatalogKeys {
@@ -372,28 +374,23 @@ extension ItemLocation: WireMessage {
 }
 
 extension ItemTombstone: WireMessage {
-    /// Version 2 appends `placed` and `isFromTrash`, and is written only if they are set.
-    private static let formatVersion: UInt8 = 2
+    private static let formatVersion: UInt8 = 1
 
     package func encode(into writer: inout ByteWriter) {
-        let isPlain = self.placed.milliseconds == 0 && !self.isFromTrash
-        writer.write(isPlain ? 1 : Self.formatVersion)
+        writer.write(Self.formatVersion)
         writer.write(self.number.rawValue)
         writer.write(self.name)
         writer.write(self.time)
         writer.write(self.change.rawValue)
-        guard !isPlain else { return }
-        writer.write(self.placed)
+        writer.write(self.placed.rawValue)
         writer.write(self.isFromTrash)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.formatVersion)
+        try reader.readVersion(Self.formatVersion)
         self.init(
             number: ItemNumber(rawValue: try reader.read()), name: try ItemName(from: &reader),
-            time: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()))
-        guard version >= 2 else { return }
-        self.placed = try reader.readTimestamp()
-        self.isFromTrash = try reader.readBool()
+            time: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()),
+            placed: VersionID(rawValue: try reader.read()), isFromTrash: try reader.readBool())
     }
 }

@@ -14,6 +14,8 @@ final class DriveTree {
     private var isDriveChanged = false
     /// Whether any item or grant has changed.
     private var isChanged = false
+    /// A change number that this entry has given to an item. See `ChangeTimeRows`.
+    private var newChange: VersionID?
     private let folders: ChangedFolders
     private let grants: GrantCache
     /// The entries that are no longer the newest change of some folder. See `HistoryIDRows`.
@@ -142,6 +144,9 @@ final class DriveTree {
         for change in exchange(&self.superseded, with: []).sorted() {
             try HistoryIDRows.keep(change, in: self.name, self.entry)
         }
+        if let change = self.newChange.take() {
+            try ChangeTimeRows.add(change, in: self.name, self.entry)
+        }
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
         self.isChanged = false
         guard self.isDriveChanged else { return }
@@ -161,6 +166,7 @@ final class DriveTree {
         if let violation = try WriteRules(tree: self).violation(writing: item, over: before) {
             throw self.abort(violation)
         }
+        self.newChange = self.entry.version
         self.replace(before, with: item)
     }
 
@@ -211,7 +217,7 @@ final class DriveTree {
         let row = SlotRowName(
             section: SlotSection(of: ItemRows.self),
             key: CatalogKeys.item(item.location, in: self.name))
-        return item.index(in: self.name) + [CatalogKeys.expiry(row, at: expires)]
+        return item.index(in: self.name) + [CatalogKeys.expiry(row, at: expires.end)]
     }
 
     // MARK: Changing the tree
@@ -306,9 +312,10 @@ final class DriveTree {
         } else {
             self.propagate(folders, difference)
         }
+        self.newChange = self.entry.version
         let tombstone = ItemTombstone(
             number: item.number, name: item.name, time: self.entry.now, change: self.entry.version,
-            placed: item.placed, isFromTrash: !item.isPresent)
+            placed: item.placedChange, isFromTrash: !item.isPresent)
         let key = CatalogKeys.itemTombstone(
             tombstone.change, item.number, from: item.folder, self.name)
         let row = SlotRowName(section: SlotSection(of: ItemTombstoneRows.self), key: key)
@@ -322,6 +329,7 @@ final class DriveTree {
         guard let file = item.file else { return }
         let version = FileVersion(
             file: file, updatedBy: item.author, replaced: self.entry.now,
+            replacedChange: self.entry.version,
             sharedBytes: sharedBytes)
         try self.allowance.evict(toFit: version.chargedBytes)
         try self.allowance.add(version, of: item.number)

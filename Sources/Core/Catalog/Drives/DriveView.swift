@@ -65,7 +65,7 @@ package struct DriveView {
         let role = subject.teams.first { $0.team.owner == owner }?.role
         var rights = role.map { ItemAccess($0, inDriveOf: owner) }
         let recipients = [subject.user] + subject.teams.map(\.team)
-        var firstDeletion: Timestamp?
+        var firstDeletion: VersionID?
         for item in items {
             if let moved = item.shared { rights?.narrow(to: moved) }
             for grant in try self.grants(on: item.number, to: recipients) {
@@ -75,8 +75,8 @@ package struct DriveView {
                     rights?.add(grant, on: item.number, belowDeletionAt: firstDeletion)
                 }
             }
-            if case .deleted(let time, _) = item.state {
-                firstDeletion = min(time, firstDeletion ?? time)
+            if case .deleted = item.state {
+                firstDeletion = min(item.placedChange, firstDeletion ?? item.placedChange)
             }
         }
         return rights
@@ -264,8 +264,8 @@ struct FoundPath {
     /// user got access are hidden.
     func isVisible(with access: ItemAccess) -> Bool {
         self.items.allSatisfy { item in
-            if case .deleted(let time, _) = item.state {
-                access.seesHistory(at: time)
+            if case .deleted = item.state {
+                access.seesHistory(at: item.placedChange)
             } else {
                 true
             }

@@ -37,14 +37,19 @@ package struct EmptyTrash: ScopedCommand {
         guard access.role >= .manager else { return .forbidden }
         let prefix = CatalogKeys.trash(of: self.drive)
         let cursor = entry.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        while let row = try cursor.next() {
+        // The index is ordered newest first, but a wrong clock can put older deletions on top.
+        var hiddenLeft = CatalogLimits.rowsPerResumableStep / 8
+        while hiddenLeft > 0, let row = try cursor.next() {
             guard entry.hasSpareRows else { return .trashNotEmpty }
             guard let item = try tree.view.item(ItemNumber(atEndOf: row.key)),
-                case .deleted(let time, _) = item.state
+                case .deleted = item.state
             else { continue }
-            // The index is ordered newest first. Items deleted before the user got access are kept.
-            guard access.seesHistory(at: time) else { break }
-            tree.markPurged(item)
+            // Items deleted before the user got access are kept.
+            if access.seesHistory(at: item.placedChange) {
+                tree.markPurged(item)
+            } else {
+                hiddenLeft -= 1
+            }
         }
         try entry.audit(.permanentlyDeleted, by: self.subject, name: "trash", in: self.drive)
         return .trashEmptied

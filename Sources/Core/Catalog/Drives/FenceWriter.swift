@@ -79,8 +79,8 @@ enum FenceRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .fences
     static let isIndexed = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try Fences(decoding: value).expires
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        Lifespan(until: try Fences(decoding: value).expires, for: Fences.lifetime)
     }
 
     static func key(of user: UserName, in drive: BucketName) -> [UInt8] {

@@ -6,6 +6,7 @@ package struct FileVersion: Equatable, Sendable {
     package let file: StoredFile
     package let updatedBy: UserName
     package let replaced: Timestamp
+    let replacedChange: VersionID
     /// The users and teams that could read the version in the drive that it was imported from. It
     /// is hidden from everyone else. Empty if the version wasn't imported.
     package internal(set) var readers: [UserName] = []
@@ -31,7 +32,7 @@ package struct FileVersion: Equatable, Sendable {
 
     /// Returns whether a subject with this access to the file may read this version.
     func isReadable(by subject: Subject, with access: ItemAccess) -> Bool {
-        guard !self.readers.isEmpty else { return access.seesHistory(at: self.replaced) }
+        guard !self.readers.isEmpty else { return access.seesHistory(at: self.replacedChange) }
         // A link acts on behalf of its creator, but its holders are not that user.
         guard subject.scope?.item == nil else { return false }
         return self.readers.contains(subject.user)
@@ -40,29 +41,27 @@ package struct FileVersion: Equatable, Sendable {
 }
 
 extension FileVersion: WireMessage {
-    /// Version 2 appends `readers`, and version 3 `sharedBytes`. A row has the lowest version that
-    /// can hold it.
-    private static let latestVersion: UInt8 = 3
+    private static let formatVersion: UInt8 = 1
 
     package func encode(into writer: inout ByteWriter) {
-        let version: UInt8 = self.sharedBytes > 0 ? 3 : self.readers.isEmpty ? 1 : 2
-        writer.write(version)
+        writer.write(Self.formatVersion)
         writer.write(self.file.head)
         writer.write(self.file.details)
         writer.write(self.updatedBy)
         writer.write(self.replaced)
-        if version >= 2 { writer.writeMessages(self.readers) }
-        if version >= 3 { writer.write(self.sharedBytes) }
+        writer.write(self.replacedChange.rawValue)
+        writer.writeMessages(self.readers)
+        writer.write(self.sharedBytes)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.latestVersion)
+        try reader.readVersion(Self.formatVersion)
         let head = try ObjectHead(from: &reader)
         self.init(
             file: StoredFile(head: head, details: try FileDetails(from: &reader)),
-            updatedBy: try UserName(from: &reader), replaced: try reader.readTimestamp())
-        guard version >= 2 else { return }
+            updatedBy: try UserName(from: &reader), replaced: try reader.readTimestamp(),
+            replacedChange: VersionID(rawValue: try reader.read()))
         self.readers = try reader.readMessages(field: "readers", limit: Self.maxReaders)
-        if version >= 3 { self.sharedBytes = try reader.read() }
+        self.sharedBytes = try reader.read()
     }
 }

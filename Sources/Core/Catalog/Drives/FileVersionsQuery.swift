@@ -48,7 +48,7 @@ package struct FileVersionsQuery: PagedQuery {
                 var version = try row.decoded(as: FileVersion.self)
                 guard version.isReadable(by: self.subject, with: access) else { return nil }
                 guard let others, version.readers.isEmpty else { return version }
-                let replaced = version.replaced
+                let replaced = version.replacedChange
                 version.readers =
                     [self.subject.user]
                     + others.filter { $0.access.seesHistory(at: replaced) }.map(\.name)

@@ -22,7 +22,8 @@ struct HistoryAllowance {
     /// The allowance, or `nil` if it is unlimited. `ExtendAllowance` doubles it for a while.
     private var limitBytes: UInt64? {
         let until = self.tree.drive.allowanceExtendedUntil
-        let isExtended = until.map { self.tree.entry.now < $0 } ?? false
+        let span = until.map { Lifespan(until: $0, for: ExtendAllowance.duration) }
+        let isExtended = span.map { !self.tree.entry.clock.hasEnded($0) } ?? false
         return self.tree.drive.quotaBytes.map { isExtended ? $0.adding(Int64(clamping: $0)) : $0 }
     }
 
@@ -155,7 +156,7 @@ struct HistoryAllowance {
         let cursor = self.scanByAge()
         while plan.isOpen, let indexed = try cursor.next() {
             let (row, since) = try self.row(indexedAs: indexed.key, &plan)
-            guard since + Self.minRetention <= self.tree.entry.now else { return }
+            guard self.tree.entry.clock.age(of: since) >= Self.minRetention else { return }
             if let version = try self.version(at: row) {
                 if !version.isShortLived { plan.add(version, at: row.key) }
             } else if let item = try self.tree.entry.view.row(
@@ -192,6 +193,6 @@ struct HistoryAllowance {
 extension StoredFile {
     /// Returns whether this content has been current for less than a day at `time`.
     func isShortLived(at time: Timestamp) -> Bool {
-        time < self.head.modified + HistoryAllowance.shortLife
+        .zero..<HistoryAllowance.shortLife ~= time - self.head.modified
     }
 }

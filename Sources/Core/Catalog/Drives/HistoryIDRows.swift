@@ -12,8 +12,9 @@ enum HistoryIDRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .historyID
     static let isIndexed = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        Timestamp(milliseconds: Int64(bitPattern: try StoredCount(decoding: value).value))
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        let end = Timestamp(milliseconds: Int64(bitPattern: try StoredCount(decoding: value).value))
+        return Lifespan(until: end, for: CatalogLimits.itemTombstoneLifetime)
     }
 
     static func keep(

@@ -56,7 +56,7 @@ package struct ImportedVersion: Equatable, Sendable {
         let readers = self.original.readers
         let version = FileVersion(
             file: StoredFile(head: head, details: file.details),
-            updatedBy: self.original.updatedBy, replaced: replaced,
+            updatedBy: self.original.updatedBy, replaced: replaced, replacedChange: self.id,
             readers: readers.isEmpty ? [subject.user] : readers)
         try tree.allowance.add(version, of: item.number)
         return try tree.report(item, in: found.folders, for: subject, as: nil)

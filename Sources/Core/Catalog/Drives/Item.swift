@@ -26,6 +26,9 @@ package struct Item: Equatable, Sendable {
     var shared: DriveMoment?
     /// When the item was last moved, renamed or restored, or `nil` if it never was.
     var moved: Timestamp?
+    /// The change numbers at `created` and `placed`. They order history; times can go back.
+    let createdChange: VersionID
+    var placedChange: VersionID
     /// A folder's client-defined properties, opaque to the catalog. A file's properties are stored
     /// in its attributes.
     package internal(set) var properties: [UInt8] = []
@@ -54,6 +57,7 @@ package struct Item: Equatable, Sendable {
         self.folder = folder
         self.name = name
         self.created = time
+        (self.createdChange, self.placedChange) = (change, change)
         self.updated = time
         self.updatedBy = user
         self.revision = change
@@ -226,18 +230,16 @@ package struct FileDetails: Equatable, Sendable {
 }
 
 extension Item: WireMessage {
-    /// Version 2 appends `listedChange` and `properties`. In version 1 they default to `change` and
-    /// empty. Version 3 appends `moved`. A row has the lowest version that can hold it.
-    private static let formatVersion: UInt8 = 3
+    private static let formatVersion: UInt8 = 1
 
     package func encode(into writer: inout ByteWriter) {
-        let isPlain = self.listedChange == self.change && self.properties.isEmpty
-        let version: UInt8 = self.moved != nil ? 3 : isPlain ? 1 : 2
-        writer.write(version)
+        writer.write(Self.formatVersion)
         writer.write(self.number.rawValue)
         writer.write(self.folder.rawValue)
         writer.writeOptional(self.number == .root ? nil : self.name) { $0.write($1) }
         writer.write(self.created)
+        writer.write(self.createdChange.rawValue)
+        writer.write(self.placedChange.rawValue)
         writer.write(self.updated)
         writer.write(self.updatedBy)
         writer.write(self.revision.rawValue)
@@ -260,14 +262,13 @@ extension Item: WireMessage {
         case .purged(let time): writer.write(tag: 2) { $0.write(time) }
         }
         writer.writeOptionalMessage(self.shared)
-        guard version >= 2 else { return }
         writer.write(self.listedChange.rawValue)
         writer.writeBytes(self.properties)
-        if let moved { writer.write(moved) }
+        writer.writeOptional(self.moved) { $0.write($1) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.formatVersion)
+        try reader.readVersion(Self.formatVersion)
         self.number = ItemNumber(rawValue: try reader.read())
         self.folder = ItemNumber(rawValue: try reader.read())
         let name: ItemName? = try reader.readOptionalMessage()
@@ -276,11 +277,12 @@ extension Item: WireMessage {
         }
         self.name = name ?? .root
         self.created = try reader.readTimestamp()
+        self.createdChange = VersionID(rawValue: try reader.read())
+        self.placedChange = VersionID(rawValue: try reader.read())
         self.updated = try reader.readTimestamp()
         self.updatedBy = try UserName(from: &reader)
         self.revision = VersionID(rawValue: try reader.read())
         self.change = VersionID(rawValue: try reader.read())
-        self.listedChange = self.change
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self.content = .folder(try FolderSums(from: &reader))
@@ -299,11 +301,10 @@ extension Item: WireMessage {
         default: throw .invalid(field: "item state", offset: at)
         }
         self.shared = try reader.readOptionalMessage()
-        guard version >= 2 else { return }
         self.listedChange = VersionID(rawValue: try reader.read())
         self.properties = Array(
             try reader.readBytes(field: "properties", limit: CatalogLimits.folderPropertyBytes))
-        if version >= 3 { self.moved = try reader.readTimestamp() }
+        if try reader.readBool() { self.moved = try reader.readTimestamp() }
     }
 }
 

@@ -121,7 +121,7 @@ package struct MoveItem: DriveCommand {
         moved.folder = folders[folders.count - 1].number
         moved.name = name
         moved.state = .present
-        moved.moved = tree.entry.now
+        (moved.moved, moved.placedChange) = (tree.entry.now, tree.entry.version)
         if try tree.isShared(target.folders, beyond: source.folders) {
             moved.shared = DriveMoment(time: tree.entry.now, change: tree.entry.version)
         } else {

@@ -41,7 +41,7 @@ package struct TrashQuery: Query {
                 let folders = try drive.folders(above: item),
                 let access = try drive.access(
                     of: self.subject, to: folders + [item], ownedBy: owner),
-                access.seesHistory(at: position.deleted)
+                access.seesHistory(at: item.placedChange)
             else { return (nil, position) }
             return (LocatedItem(item, in: folders, for: access), position)
         }

@@ -21,8 +21,9 @@ enum UploadReceiptRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .uploadReceipt
     static let isIndexed = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try UploadReceipt(decoding: value).expires
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        Lifespan(until: try UploadReceipt(decoding: value).expires, for: UploadReceipt.lifetime)
+            .stamped()
     }
 
     static func key(of name: ItemName, in folder: DriveItem, by user: UserName) -> [UInt8] {

@@ -8,7 +8,7 @@ struct Links {
     /// Returns whether the link expired so long ago that every edge rejects it as expired.
     func isLongExpired(_ link: RevokedLink) -> Bool {
         let margin = CatalogLimits.revokedLinkMargin.components.seconds
-        return link.expirySeconds < self.entry.now.seconds - margin
+        return link.expirySeconds < self.entry.clock.settledTime.seconds - margin
     }
 
     func deleteRevokedLinks(of bucket: BucketName) throws(StoreError) {

@@ -10,18 +10,23 @@ struct DriveLocks {
 
     var view: LockView {
         LockView(
-            self.tree.entry.view, self.tree.name, self.tree.drive, at: self.tree.entry.now,
+            self.tree.entry.view, self.tree.name, self.tree.drive, by: self.tree.entry.clock,
             meter: self.tree.entry.meter)
     }
 
-    /// Rewrites an item's row, dropping expired locks. Only this method writes lock rows.
+    /// Rewrites an item's row, dropping expired locks and cutting those from the future to their
+    /// lifetime. Only this method writes lock rows.
     ///
     /// - Parameter change: Takes the unexpired locks, and returns the new ones.
     /// - Throws: `StoreError.aborted` if the item or the drive would have too many locks.
     func update(_ key: [UInt8], _ change: ([Lock]) -> [Lock]) throws(StoreError) {
         let (tree, entry) = (self.tree, self.tree.entry)
         let before = try entry.view.row(CatalogFamilies.rows, key, as: ItemLocks.self)?.locks ?? []
-        let after = change(before.filter { $0.expires > entry.now })
+        var after = change(before.filter { !entry.clock.hasEnded($0.lifespan) })
+        for (place, lock) in after.enumerated() where lock.refreshed > entry.now {
+            after[place].refreshed = entry.now
+            after[place].expires = entry.now + (lock.expires - lock.refreshed)
+        }
         let count = max(tree.drive.lockCount - before.count, 0) + after.count
         guard after.count <= CatalogLimits.locksPerItem, count <= CatalogLimits.locksPerDrive else {
             throw tree.abort(.limitReached)

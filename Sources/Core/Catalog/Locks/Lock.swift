@@ -8,10 +8,13 @@ package struct Lock: Equatable, Sendable {
     package let item: ItemNumber
     package let holder: UserName
     package let terms: Terms
+    var refreshed: Timestamp
     /// The log time at which the lock ends unless it is refreshed.
-    package let expires: Timestamp
+    package internal(set) var expires: Timestamp
     /// The lock ends when this stops giving the holder write access.
     let basis: Basis
+
+    var lifespan: Lifespan { Lifespan(start: self.refreshed, end: self.expires) }
 
     /// What a client chooses about a new lock.
     package struct Terms: Equatable, Sendable {
@@ -91,6 +94,7 @@ extension Lock: WireMessage {
         writer.write(self.item.rawValue)
         writer.write(self.holder)
         writer.write(self.terms)
+        writer.write(self.refreshed)
         writer.write(self.expires)
         writer.write(self.basis.principal)
         writer.write(self.basis.grantedOn.rawValue)
@@ -100,7 +104,7 @@ extension Lock: WireMessage {
         self.init(
             token: try LockToken(from: &reader), item: ItemNumber(rawValue: try reader.read()),
             holder: try UserName(from: &reader), terms: try Terms(from: &reader),
-            expires: try reader.readTimestamp(),
+            refreshed: try reader.readTimestamp(), expires: try reader.readTimestamp(),
             basis: Basis(
                 principal: try UserName(from: &reader),
                 grantedOn: ItemNumber(rawValue: try reader.read())))

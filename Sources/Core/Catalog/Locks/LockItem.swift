@@ -92,7 +92,7 @@ package struct LockItem: SubjectCommand {
         let lifetime = Duration.seconds(Int64(min(self.seconds, CatalogLimits.lockSeconds)))
         let lock = Lock(
             token: token, item: item.number, holder: self.subject.user, terms: terms,
-            expires: tree.entry.now + lifetime, basis: basis)
+            refreshed: tree.entry.now, expires: tree.entry.now + lifetime, basis: basis)
         try tree.locks.update(CatalogKeys.locks(on: items, in: self.drive)) { locks in
             locks.filter { $0.token != token } + [lock]
         }

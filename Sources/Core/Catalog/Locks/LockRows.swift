@@ -11,8 +11,9 @@ enum LockRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .itemLocks
     static let isIndexed = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try ItemLocks(decoding: value).locks.map(\.expires).min()
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        let locks = try ItemLocks(decoding: value).locks
+        return locks.min { $0.expires < $1.expires }?.lifespan.stamped(locks.map(\.refreshed).max())
     }
 
     static func expire(

@@ -1,27 +1,36 @@
 internal import OrderedStorage
 internal import Primitives
 
-/// Read-only access to the locks of one drive that haven't expired by `now`. If the drive has no
+/// Read-only access to the locks of one drive that haven't expired. If the drive has no
 /// locks, it reads no rows.
 ///
 /// In every method, `items` are an item's ancestors from the root down, followed by the item.
 struct LockView {
     private let view: CatalogView
     private let name: BucketName
-    private let now: Timestamp
+    private let clock: GroupClock
     private let isEmpty: Bool
     /// Charges each lock to a command's budget, since it takes as long to decode as a row.
     private let meter: MeteredReader?
 
     init(
-        _ view: CatalogView, _ name: BucketName, _ drive: Drive?, at now: Timestamp,
+        _ view: CatalogView, _ name: BucketName, _ drive: Drive?, by clock: GroupClock,
         meter: MeteredReader? = nil
     ) {
         self.meter = meter
         self.view = view
         self.name = name
-        self.now = now
+        self.clock = clock
         self.isEmpty = (drive?.lockCount ?? 0) == 0
+    }
+
+    /// Creates a query's view, as of `now` if that is later than the last entry.
+    init(_ view: CatalogView, _ name: BucketName, _ drive: Drive?, at now: Timestamp)
+        throws(StoreError)
+    {
+        var clock = try drive?.lockCount == 0 ? GroupClock() : view.clock()
+        clock.time = max(clock.time, now)
+        self.init(view, name, drive, by: clock)
     }
 
     /// Returns the locks on an item, and the deep locks on its ancestors.
@@ -68,9 +77,12 @@ struct LockView {
     }
 
     private func unexpired(_ row: ItemLocks?) throws(StoreError) -> [Lock] {
-        guard let locks = row?.locks else { return [] }
-        for _ in locks { try self.meter?.countRow() }
-        return locks.filter { $0.expires > self.now }
+        guard var locks = row?.locks else { return [] }
+        for place in locks.indices {
+            try self.meter?.countRow()
+            locks[place].expires = self.clock.end(of: locks[place].lifespan)
+        }
+        return locks.filter { $0.expires > self.clock.time }
     }
 }
 

@@ -31,7 +31,7 @@ package struct LocksQuery: Query {
         guard let item = found.item, found.isPresent,
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
         else { return .absent }
-        let locks = LockView(view, self.drive, try drive.row(), at: self.now)
+        let locks = try LockView(view, self.drive, drive.row(), at: self.now)
         return .found(
             FoundLocks(
                 place: LocatedItem(item, in: found.folders, for: access),

@@ -31,19 +31,17 @@ package struct Catalog: Sendable {
     /// - Parameters:
     ///   - proposals: Lists of commands. Those of one list share an entry.
     ///   - index: The index at which the entry must be appended.
-    ///   - clock: The leader's time.
+    ///   - clock: The leader's clocks.
     ///   - history: The entry's history ID, which a leader must draw at random.
     ///   - state: The state after the previous entry, which need not be committed.
     /// - Throws: `StoreError` if the store fails. Refusals are results, not errors.
     package func evaluate(
-        _ proposals: [[CatalogCommand]], at index: LogIndex, clock: Timestamp,
+        _ proposals: [[CatalogCommand]], at index: LogIndex, clock: ClockReading,
         history: UInt64 = 0, reading state: any OrderedReader
     ) throws(StoreError) -> Evaluation {
         let reader = MeteredReader(over: state)
-        // Log time never decreases, even if a new leader's clock is behind its predecessor's.
-        let time = max(clock, try CatalogView(reader).applied()?.time ?? clock)
-        let start = OpenEntry.Savepoint(
-            of: self.group, at: index, time: time, history: history, over: reader)
+        let start = try OpenEntry.Savepoint(
+            of: self.group, at: index, clock, history: history, over: reader)
         var count = proposals.count
         while true {
             let commands = Array(proposals[..<count].joined())
@@ -104,7 +102,8 @@ package struct Catalog: Sendable {
         if payload.first == CommandEntry.formatVersion {
             let old = try Self.decode(CommandEntry.self, payload, at: index)
             entry = try self.evaluate(
-                [old.commands], at: index, clock: old.timestamp, reading: reader
+                [old.commands], at: index, clock: ClockReading(steady: old.timestamp),
+                reading: reader
             ).entry
         } else if !payload.isEmpty {
             entry = try Self.decode(RowEntry.self, payload, at: index)
@@ -175,8 +174,10 @@ package struct Applied: Equatable, Sendable {
     ) throws(StoreError) {
         let before = try CatalogView(reader).applied() ?? .start
         invariant(index > before.index, "entry \(index) must follow applied entry \(before.index)")
+        // Only entries with commands have a time.
+        let time = entry.time == AppliedPosition.start.time ? before.time : entry.time
         self.position = AppliedPosition(
-            index: index, term: term, time: max(before.time, entry.time), digest: before.digest
+            index: index, term: term, time: time, digest: before.digest
         ).covering(entry.batch)
         self.invalidations = entry.invalidations
         self.batch = entry.batch

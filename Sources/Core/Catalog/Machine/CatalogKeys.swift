@@ -18,6 +18,7 @@ package enum CatalogKeys {
         case nodesVersion = 0x0a
         case repairLedger = 0x0b
         case versionTable = 0x0c
+        case clock = 0x0f
         case node = 0x10
         case linkKey = 0x11
         case enrollment = 0x12
@@ -79,6 +80,7 @@ package enum CatalogKeys {
         case sessionOfUser = 0x66
         case linkOfItem = 0x67
         case historyByAge = 0x68
+        case changeByTime = 0x9a
         case loginApproval = 0x73
         case emailClaim = 0x83
         case accountPolicy = 0x84

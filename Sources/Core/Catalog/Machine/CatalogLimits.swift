@@ -73,9 +73,9 @@ package enum CatalogLimits {
     package static let revokedLinksPerBucket = 4_096
     /// The maximum number of expired revocations that one command removes.
     package static let revokedLinksSwept = 16
-    /// How long a revocation is kept after its link has expired. It far exceeds any lag of an
-    /// edge's clock behind log time.
-    package static let revokedLinkMargin: Duration = .seconds(60)
+    /// How long a revocation is kept after its link has expired. Log time may go back, and an
+    /// edge's clock may lag behind it.
+    package static let revokedLinkMargin: Duration = GroupClock.maxSetback + .seconds(60)
     /// The maximum number of CORS rules per bucket (Amazon S3, "CORSConfiguration").
     package static let crossOriginRules = 100
     /// The total encoded size of a bucket's CORS rules (Amazon S3, PutBucketCors: 64 KB).

@@ -59,6 +59,7 @@ package enum CommandTable {
         // Restoring a backup.
         RecordRestore.self,
         VacateSlots.self,
+        AdjustClock.self,
 
         // Users.
         CreateUser.self,

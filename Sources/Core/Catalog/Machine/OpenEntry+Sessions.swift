@@ -97,7 +97,7 @@ extension OpenEntry {
             self.sessions[id] = state
         }
         guard let session = state.session else { return nil }
-        guard self.now - session.lastUsed <= CatalogLimits.sessionLifetime else {
+        guard self.clock.age(of: session.lastUsed) <= CatalogLimits.sessionLifetime else {
             try self.removeSession(id, lastUsed: session.lastUsed)
             return nil
         }
@@ -105,7 +105,7 @@ extension OpenEntry {
     }
 
     private func touch(_ id: SessionID, _ session: Session) {
-        guard self.now - session.lastUsed >= CatalogLimits.sessionTouchInterval else { return }
+        if .zero..<CatalogLimits.sessionTouchInterval ~= self.now - session.lastUsed { return }
         self.delete(
             CatalogFamilies.rows, CatalogKeys.sessionAge(id, lastUsed: session.lastUsed))
         self.put(CatalogFamilies.rows, CatalogKeys.sessionAge(id, lastUsed: self.now), [])
@@ -120,7 +120,7 @@ extension OpenEntry {
         var hasCapacity = try self.view.sessionCount() < CatalogLimits.sessionsPerGroup
         for _ in 0..<CatalogLimits.sessionsSweptPerOpening {
             guard let (id, lastUsed) = try self.view.oldestSession() else { return }
-            let isExpired = self.now - lastUsed > CatalogLimits.sessionLifetime
+            let isExpired = self.clock.age(of: lastUsed) > CatalogLimits.sessionLifetime
             guard isExpired || !hasCapacity else { return }
             try self.removeSession(id, lastUsed: lastUsed)
             hasCapacity = true

@@ -36,7 +36,7 @@ package final class OpenEntry {
     /// The drive trees being changed. Their rows are written after the last of a run of drive
     /// commands.
     private var trees: [DriveTree] = []
-    private let base: Savepoint
+    private var base: Savepoint
 
     struct Output {
         var results: [CommandResult] = []
@@ -49,8 +49,9 @@ package final class OpenEntry {
     struct Savepoint {
         fileprivate let group: GroupID
         fileprivate let index: LogIndex
-        fileprivate let time: Timestamp
         fileprivate let history: UInt64
+        fileprivate let reading: ClockReading
+        fileprivate var clock: GroupClock
         /// The state before the entry.
         fileprivate let store: any OrderedReader
         /// The rows that those commands wrote, or `nil` at the start of the entry.
@@ -59,12 +60,19 @@ package final class OpenEntry {
         fileprivate var output: Output
 
         init(
-            of group: GroupID, at index: LogIndex, time: Timestamp, history: UInt64,
+            of group: GroupID, at index: LogIndex, _ reading: ClockReading, history: UInt64,
             over store: any OrderedReader
-        ) {
-            (self.group, self.index, self.time, self.store) = (group, index, time, store)
+        ) throws(StoreError) {
+            (self.group, self.index, self.reading, self.store) = (group, index, reading, store)
             self.history = history
             self.output = Output(random: SeededGenerator(seed: history ^ index.rawValue))
+            self.clock = try CatalogView(store).clock()
+            let anchor = self.clock.anchor
+            self.clock.follow(reading)
+            guard self.clock.anchor != anchor else { return }
+            let entry = OpenEntry(from: self)
+            try entry.setClock(self.clock)
+            self.written = try entry.save().written
         }
     }
 
@@ -95,7 +103,21 @@ package final class OpenEntry {
     var commandIndex: Int { self.output.results.count }
     var group: GroupID { self.base.group }
     var index: LogIndex { self.base.index }
-    var now: Timestamp { self.base.time }
+    var reading: ClockReading { self.base.reading }
+    var clock: GroupClock { self.base.clock }
+    /// The log time, for stamps and for refusing what has expired. Ask `clock` before deleting.
+    var now: Timestamp { self.base.clock.time }
+
+    /// Stores the clock, and cuts the backup lease to its lifetime if log time has gone back.
+    func setClock(_ clock: GroupClock) throws(StoreError) {
+        self.base.clock = clock
+        self.put(CatalogFamilies.rows, GroupClock.key, clock.row)
+        guard let lease = try self.view.backupLease(), lease.lifespan.start > self.now else {
+            return
+        }
+        let cut = BackupLease(holder: lease.holder, expires: self.now + BackupLease.lifetime)
+        self.put(CatalogFamilies.rows, BackupLease.key, cut.row)
+    }
 
     /// Performs the commands that have no result yet, stopping if one aborts.
     ///

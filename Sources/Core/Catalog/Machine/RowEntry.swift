@@ -6,7 +6,7 @@ internal import Wire
 ///
 /// It is valid only at the log position for which it was evaluated, and is never proposed again.
 package struct RowEntry: Equatable, Sendable {
-    /// The entry's *log time*: the later of the leader's clock and the previous entry's log time.
+    /// The entry's *log time*. See `GroupClock`.
     package let time: Timestamp
     package let batch: WriteBatch
     /// The cache invalidations, in the order of the changes that caused them.

@@ -51,6 +51,7 @@ package enum RowSchema {
         .slotImport: SlotImport.self,
         .slotDrop: SlotDrop.self,
         .restore: Restore.self,
+        .clock: GroupClock.self,
         .ownedSlots: SlotTally.self,
     ]
 
@@ -61,7 +62,7 @@ package enum RowSchema {
         case .manifestReferences, .nullVersion, .historyID: StoredCount.self
         case .applied, .cluster, .layout, .groupTable, .masterKeys, .repairLedger, .node,
             .enrollment, .linkKey, .backupStatus, .backupLease, .session, .result, .slot,
-            .slotImport, .slotDrop, .restore, .ownedSlots, .versionTable:
+            .slotImport, .slotDrop, .restore, .ownedSlots, .versionTable, .clock:
             self.groupRows[kind]
         case .bucket: Bucket.self
         case .accessKey: AccessKey.self
@@ -104,7 +105,7 @@ package enum RowSchema {
         case .configuration, .bucketSetting, .versionExpiry, .sessionAge, .bucketOfOwner,
             .revokedLink, .chunkQueue, .deletion, .pendingCopy, .uploadOfKey, .uploadAge,
             .completedUploadAge, .unreferencedManifestAge, .expiry, .itemChange, .trashByAge,
-            .sessionOfUser, .linkOfItem, .historyByAge, .fileByContent:
+            .sessionOfUser, .linkOfItem, .historyByAge, .fileByContent, .changeByTime:
             nil
         }
     }

@@ -5,7 +5,7 @@ package import Primitives
 package struct AppliedPosition: Equatable, Sendable {
     package let index: LogIndex
     package let term: Term
-    /// The entry's log time, which never decreases.
+    /// The entry's log time. It goes back when a clock is corrected.
     package let time: Timestamp
     /// A running hash of all writes up to this entry. If two replicas have different digests at the
     /// same index, one of them has diverged.

@@ -146,9 +146,10 @@ extension CatalogView {
     /// - Returns: The keys, each with the number of versions that one command will delete, and the
     ///   key to continue after, which is `nil` at the end.
     package func keysToExpire(
-        in bucket: Bucket, after last: ObjectKey?, at time: Timestamp, limit: Int
+        in bucket: Bucket, after last: ObjectKey?, at reading: ClockReading, limit: Int
     ) throws(StoreError) -> (due: [(key: ObjectKey, versions: Int)], next: ObjectKey?) {
         guard let lifetime = bucket.versionLifetime else { return ([], nil) }
+        let end = try self.clock(at: reading).date(aged: lifetime)
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.versions(of: bucket.name)))
         var due: [(key: ObjectKey, versions: Int)] = []
@@ -160,7 +161,7 @@ extension CatalogView {
             guard let pair = try cursor.next() else { return (due, nil) }
             let key = try Self.object(ofVersion: pair.key)
             let versions = try self.expiredVersions(
-                of: key, in: bucket.name, by: time + lifetime * -1,
+                of: key, in: bucket.name, by: end,
                 limit: CatalogLimits.versionsPerExpiry
             ).count
             if versions > 0 { due.append((key, versions)) }

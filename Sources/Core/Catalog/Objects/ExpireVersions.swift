@@ -40,7 +40,7 @@ package struct ExpireVersions: Command {
         }
         let limit = CatalogLimits.versionsPerExpiry
         let expired = try entry.view.expiredVersions(
-            of: self.key, in: self.bucket, by: entry.now + lifetime * -1, limit: limit)
+            of: self.key, in: self.bucket, by: entry.clock.date(aged: lifetime), limit: limit)
         for version in expired {
             guard entry.hasSpareRows else { return .versionsExpired(isDone: false) }
             try entry.objects.delete(version, of: self.key, in: self.bucket)

@@ -40,7 +40,11 @@ package struct RestoreSurvey: Sendable {
     /// The version of the cluster that was backed up. Its rows may use that version's formats.
     package private(set) var clusterVersion = ClusterVersion.first
 
-    package init() {}
+    /// The gaps of all groups' clocks.
+    package private(set) var clock = GroupClock()
+
+    /// - Parameter time: The log time of the backup.
+    package init(at time: Timestamp) { self.clock.time = time }
 
     /// Notes a row of the `rows` family, unless it is in a slot that its group didn't own.
     ///
@@ -59,6 +63,10 @@ package struct RestoreSurvey: Sendable {
         } else if row.key.starts(with: CatalogKeys.linkKeys) {
             let key = try LinkKey(decoding: row.value)
             if key.grant != nil { self.signerKeys.append(key) }
+        } else if row.key == GroupClock.key {
+            var clock = try GroupClock(decoding: row.value)
+            clock.time = self.clock.time
+            self.clock.adopt(clock)
         } else if row.key == VersionTable.key {
             self.clusterVersion = try VersionTable(decoding: row.value).current
         }

@@ -8,6 +8,10 @@ package struct HistoryPage: Equatable, Sendable {
     package let earliest: Timestamp
     /// The unused part of the drive's `HistoryAllowance`.
     let freeBytes: UInt64
+    /// The `VersionID.entry` of the first change that a rewind undoes, or `.max` if there is none.
+    package let firstUndone: UInt64
+    /// Whether that change precedes the folder, or the subject's access to it.
+    package let isTooEarly: Bool
     var items: [Entry] = []
     var tombstones: [Tombstone] = []
     /// Empty unless the query has `listsOverwrites`.
@@ -64,6 +68,8 @@ extension HistoryPage: WireMessage {
         writer.write(self.folder)
         writer.write(self.earliest)
         writer.write(self.freeBytes)
+        writer.write(self.firstUndone)
+        writer.write(self.isTooEarly)
         writer.writeMessages(self.items)
         writer.writeMessages(self.tombstones)
         writer.writeMessages(self.overwrites)
@@ -73,7 +79,8 @@ extension HistoryPage: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             folder: try LocatedItem(from: &reader), earliest: try reader.readTimestamp(),
-            freeBytes: try reader.read())
+            freeBytes: try reader.read(), firstUndone: try reader.read(),
+            isTooEarly: try reader.readBool())
         self.items = try reader.readMessages(field: "items", limit: CatalogLimits.listPage)
         self.tombstones = try reader.readMessages(
             field: "tombstones", limit: CatalogLimits.listPage)

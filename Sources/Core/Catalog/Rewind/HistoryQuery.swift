@@ -37,10 +37,17 @@ package struct HistoryQuery: Query {
         guard let folder = found.item, folder.isFolder, found.isPresent,
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
         else { return .absent }
+        // Only change numbers are compared from here on, so a rewind reaches a state that existed.
+        let first = try ChangeTimeRows.entry(after: self.time, in: drive) ?? .max
+        let now = try view.clock().time
+        let starts = [folder.created, access.since?.time ?? folder.created]
         var page = HistoryPage(
             folder: LocatedItem(folder, in: found.folders, for: access),
-            earliest: max(folder.created, access.since?.time ?? folder.created),
-            freeBytes: row.quotaBytes.map { $0 - min($0, row.historyBytes) } ?? .max)
+            earliest: starts.filter { $0 <= now }.max() ?? self.time,
+            freeBytes: row.quotaBytes.map { $0 - min($0, row.historyBytes) } ?? .max,
+            firstUndone: first,
+            isTooEarly: first <= folder.createdChange.entry
+                || first < access.since?.change.entry ?? 0)
         var walk = try HistoryWalk(self, in: drive, with: access)
         while !walk.levels.isEmpty, !walk.budget.isSpent {
             try walk.step(into: &page)
@@ -48,6 +55,7 @@ package struct HistoryQuery: Query {
         page.next = walk.levels.map(\.position)
         return .found(page)
     }
+
 }
 
 /// A depth-first walk that reads each folder's tombstones, then its children and its trash.
@@ -117,7 +125,8 @@ private struct HistoryWalk {
         }
         let tombstone: ItemTombstone = try CatalogView.decode(
             row.value, of: CatalogFamilies.rows, row.key)
-        guard tombstone.time > self.query.time, access.seesHistory(at: tombstone.time) else {
+        guard tombstone.change.entry >= page.firstUndone, access.seesHistory(at: tombstone.change)
+        else {
             return
         }
         let isPurged = try self.drive.item(tombstone.number) == nil
@@ -129,7 +138,7 @@ private struct HistoryWalk {
     private mutating func add(
         _ item: Item, _ access: ItemAccess, to page: inout HistoryPage
     ) throws(StoreError) {
-        let time = self.query.time
+        let first = page.firstUndone
         guard let file = item.file else {
             self.budget.step(adding: HistoryPage.Entry(item), to: &page.items)
             guard self.levels.count < CatalogLimits.itemDepth else { return }
@@ -137,10 +146,10 @@ private struct HistoryWalk {
             self.cursor = nil
             return
         }
-        guard max(item.placed, item.updated) > time else { return }
+        guard max(item.placedChange, item.revision).entry >= first else { return }
         var entry = HistoryPage.Entry(item)
-        if item.created <= time, file.head.modified > time,
-            let version = try self.version(of: item.number, before: file.head.version),
+        if item.createdChange.entry < first, file.head.version.entry >= first,
+            let version = try self.version(of: item.number, before: first),
             version.isReadable(by: self.query.subject, with: access)
         {
             entry.version = version
@@ -151,35 +160,15 @@ private struct HistoryWalk {
         self.cursor = nil
     }
 
-    /// Returns the newest old version that was stored by the query's time. It bisects, since a file
-    /// may have any number of versions.
-    private func version(
-        of file: ItemNumber, before current: VersionID
-    ) throws(StoreError) -> FileVersion? {
-        var (candidates, probe) = (0..<current.position, current.position)
-        var newest: FileVersion?
-        while !candidates.isEmpty {
-            let cursor = self.drive.versions(of: file)
-            let last = VersionID(position: probe, history: .max)
-            cursor.seek(CatalogKeys.fileVersion(last, of: file, in: self.drive.name))
-            var version: FileVersion?
-            if let row = try cursor.next() {
-                version =
-                    try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
-                    as FileVersion
-            }
-            if let head = version?.file.head, head.modified > self.query.time {
-                let end = max(candidates.lowerBound, min(probe, head.version.position))
-                candidates = candidates.lowerBound..<end
-            } else {
-                newest = version
-                let coversTime = version.map { $0.replaced > self.query.time } ?? false
-                if coversTime || probe == current.position { break }
-                candidates = (probe + 1)..<candidates.upperBound
-            }
-            probe = candidates.lowerBound + (candidates.upperBound - candidates.lowerBound) / 2
-        }
-        return newest
+    /// Returns the newest old version that was stored before a log entry.
+    private func version(of file: ItemNumber, before entry: UInt64) throws(StoreError)
+        -> FileVersion?
+    {
+        let cursor = self.drive.versions(of: file)
+        cursor.seek(
+            CatalogKeys.fileVersion(.last(ofEntry: entry - 1), of: file, in: self.drive.name))
+        guard let row = try cursor.next() else { return nil }
+        return try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key) as FileVersion
     }
 }
 
@@ -189,7 +178,7 @@ extension ItemAccess {
     fileprivate func entering(_ child: Item) -> ItemAccess? {
         var access = self
         if let moved = child.shared { access.narrow(to: moved) }
-        return child.isPresent || access.seesHistory(at: child.placed) ? access : nil
+        return child.isPresent || access.seesHistory(at: child.placedChange) ? access : nil
     }
 }
 

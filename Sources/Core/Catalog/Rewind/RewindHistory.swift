@@ -6,7 +6,9 @@ package import Primitives
 /// earlier period. An old item for which none covers the time was outside the folder.
 package struct RewindHistory: Sendable {
     let top: ItemNumber
-    let time: Timestamp
+    private var firstUndone = UInt64.max
+    /// Later dates are from a wrong clock, and aren't the last change.
+    private let now: Timestamp
     /// The folders and changed files below `top`, including the trash.
     private(set) var nodes: [ItemNumber: Node] = [:]
     /// The tombstones that cover the time.
@@ -18,8 +20,8 @@ package struct RewindHistory: Sendable {
     struct Node {
         let place: Place
         let isDeleted: Bool
-        let created: Timestamp
-        let placed: Timestamp
+        let created: VersionID
+        let placed: VersionID
         let change: VersionID
         let bytes: UInt64
         let content: Content
@@ -29,7 +31,7 @@ package struct RewindHistory: Sendable {
     enum Content {
         case unchanged
         case missing
-        case version(VersionID, replaced: Timestamp, current: VersionID)
+        case version(VersionID, replaced: VersionID, current: VersionID)
     }
 
     struct Place: Equatable {
@@ -55,50 +57,57 @@ package struct RewindHistory: Sendable {
         var place: Place? { if case .at(let place) = self { place } else { nil } }
     }
 
-    package init(of folder: ItemNumber, at time: Timestamp) {
+    package init(
+        of folder: ItemNumber, at time: Timestamp, now: Timestamp = Timestamp(milliseconds: .max)
+    ) {
         self.top = folder
-        self.time = time
-        self.lastChange = time
+        self.now = now
+        self.lastChange = time <= now ? time : Timestamp(milliseconds: 0)
     }
 
     /// The number of items and tombstones in memory.
     package var count: Int { self.nodes.count + self.tombstones.count }
 
+    /// Returns whether a change was made after the time.
+    func isUndone(_ change: VersionID) -> Bool { change.entry >= self.firstUndone }
+
     package mutating func add(_ page: HistoryPage) {
         self.freeBytes = page.freeBytes
-        self.lastChange = page.changeTimes.reduce(self.lastChange, max)
-        for tombstone in page.tombstones where tombstone.row.placed <= self.time {
-            // The tombstones of earlier releases all seem to cover the time. The first one does.
-            let known = self.tombstones[tombstone.row.number]
-            guard known.map({ tombstone.row.change < $0.row.change }) ?? true else { continue }
+        self.firstUndone = page.firstUndone
+        self.lastChange = (page.changeTimes + page.items.map(\.item.placed)).filter {
+            $0 <= self.now
+        }.reduce(self.lastChange, max)
+        for tombstone in page.tombstones where !self.isUndone(tombstone.row.placed) {
             self.tombstones[tombstone.row.number] = tombstone
         }
         for entry in page.items {
             let item = entry.item
-            self.lastChange = max(self.lastChange, item.placed)
             self.nodes[item.number] = Node(
                 place: Place(folder: item.folder, name: item.name), isDeleted: !item.isPresent,
-                created: item.created, placed: item.placed, change: item.change, bytes: item.bytes,
+                created: item.createdChange, placed: item.placedChange, change: item.change,
+                bytes: item.bytes,
                 content: self.content(of: entry))
         }
     }
 
     private func content(of entry: HistoryPage.Entry) -> Content {
-        guard let head = entry.item.file?.head, head.modified > self.time else { return .unchanged }
+        guard let head = entry.item.file?.head, self.isUndone(head.version) else {
+            return .unchanged
+        }
         guard let version = entry.version else { return .missing }
         guard version.file.head.manifest != head.manifest else { return .unchanged }
         return .version(
-            version.file.head.version, replaced: version.replaced, current: head.version)
+            version.file.head.version, replaced: version.replacedChange, current: head.version)
     }
 
     func past(of item: ItemNumber) -> Past {
         let node = self.nodes[item]
-        if let node, node.created > self.time { return .absent }
+        if let node, self.isUndone(node.created) { return .absent }
         if let tombstone = self.tombstones[item] {
             let place = Place(folder: tombstone.folder, name: tombstone.row.name)
             return tombstone.row.isFromTrash ? .absent : .at(place)
         }
-        guard let node, node.placed <= self.time else { return .elsewhere }
+        guard let node, !self.isUndone(node.placed) else { return .elsewhere }
         return node.isDeleted ? .absent : .at(node.place)
     }
 

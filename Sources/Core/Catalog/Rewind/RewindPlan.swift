@@ -156,7 +156,7 @@ package struct RewindPlan: Sendable {
             case .missing: self.changes.append(Change(kind: .versionMissing, item: item))
             case .version(let version, let replaced, let current):
                 steps.append(.revert(item, to: version, if: .version(current)))
-                let kind: Change.Kind = replaced > self.history.time ? .revert : .olderVersion
+                let kind: Change.Kind = self.history.isUndone(replaced) ? .revert : .olderVersion
                 self.changes.append(Change(kind: kind, item: item))
                 self.addedBytes = self.addedBytes.adding(Int64(clamping: node.bytes))
             }

@@ -60,8 +60,9 @@ enum DriveLinkRows: SlotRowKind {
         return IndexEntries(keys: [CatalogKeys.link(link.token, to: link.item)])
     }
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try DriveLink(decoding: value).expires
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        let link = try DriveLink(decoding: value)
+        return link.expires.map { Lifespan(start: link.created, end: $0) }
     }
 
     static func expire(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {

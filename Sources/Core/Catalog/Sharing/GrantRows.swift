@@ -8,11 +8,14 @@ enum GrantRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .grant
     static let isIndexed = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try Grant(decoding: value).expires
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        let grant = try Grant(decoding: value)
+        let stamp = grant.keptUntil == nil ? nil : grant.expires
+        return (grant.keptUntil ?? grant.expires).map { Lifespan(start: $0, end: $0, stamp: stamp) }
     }
 
-    /// Revokes a grant, with the same effects as `SetGrant`.
+    /// Revokes a grant, with the same effects as `SetGrant`. If only the date says so, it keeps the
+    /// row, and reinstates it if log time goes back.
     static func expire(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
         let (number, recipient) = try CatalogKeys.grant(ofKey: key)
         var grant: Grant = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
@@ -21,7 +24,14 @@ enum GrantRows: SlotRowKind {
         }
         guard let item = try tree.view.item(number) else {
             // The item is being purged, which deletes the grant and informs the recipient.
-            grant.expires = nil
+            (grant.expires, grant.keptUntil) = (nil, nil)
+            return try entry.slotRows.set(Self.self, key, to: grant.encoded)
+        }
+        let span = Lifespan(start: grant.granted, end: grant.expires ?? entry.now)
+        guard entry.clock.hasEnded(span) else {
+            let isValid = span.end > entry.now
+            grant.keptUntil = isValid ? nil : entry.clock.end(of: span)
+            tree.notify(recipient, of: isValid ? grant.role : nil, on: item, by: grant.grantedBy)
             return try entry.slotRows.set(Self.self, key, to: grant.encoded)
         }
         let folders = try tree.view.folders(above: item) ?? []

@@ -49,7 +49,10 @@ package struct SetGrant: DriveCommand {
         let before = try tree.view.grant(on: item.number, to: self.recipient)
         let expires = try self.expiry(replacing: before, on: found.items, in: tree)
         let isIgnored = self.role == nil && PlantedBug.keepRevokedGrant.isPlanted
-        if before?.role == self.role && before?.expires == expires || isIgnored {
+        // An expired grant is revoked too, or a corrected clock could bring it back.
+        let key = CatalogKeys.grant(on: item.number, to: self.recipient, in: self.drive)
+        let stored = try entry.view.row(CatalogFamilies.rows, key, as: Grant.self)
+        if stored?.role == self.role && stored?.expires == expires || isIgnored {
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
         if self.role != nil, before == nil, try self.isFull(item.number, entry) {

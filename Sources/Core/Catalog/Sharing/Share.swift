@@ -51,8 +51,10 @@ enum ShareRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .share
     static let isIndexed = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try Share(decoding: value).revoked.map { $0 + CatalogLimits.itemTombstoneLifetime }
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        try Share(decoding: value).revoked.map {
+            Lifespan(from: $0, for: CatalogLimits.itemTombstoneLifetime)
+        }
     }
 }
 

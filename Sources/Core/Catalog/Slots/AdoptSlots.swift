@@ -13,11 +13,15 @@ package struct AdoptSlots: Command {
     /// The highest index of any version in these slots, as reported by `.slotsReleased`, or 0 if
     /// they had no owner.
     package let versionFloor: UInt64
+    /// The clock of the group that the rows come from, so that they keep their ages.
+    package let clock: GroupClock?
 
-    package init(slots: SlotRange, epoch: Epoch, versionFloor: UInt64 = 0) {
+    package init(slots: SlotRange, epoch: Epoch, versionFloor: UInt64 = 0, clock: GroupClock? = nil)
+    {
         self.slots = slots
         self.epoch = epoch
         self.versionFloor = versionFloor
+        self.clock = clock
     }
 
     package enum Outcome: CommandOutcome {
@@ -42,6 +46,11 @@ package struct AdoptSlots: Command {
             }
         }
         entry.delete(CatalogFamilies.rows, CatalogKeys.slotImport(self.slots))
+        if let source = self.clock {
+            var clock = entry.clock
+            clock.adopt(source)
+            try entry.setClock(clock)
+        }
         try entry.slots.own(self.slots, in: self.epoch, above: self.versionFloor)
         return .slotsAdopted(self.epoch)
     }
@@ -68,6 +77,7 @@ extension AdoptSlots: WireMessage {
         writer.write(self.slots)
         writer.write(self.epoch.rawValue)
         writer.write(self.versionFloor)
+        writer.writeOptionalMessage(self.clock)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -77,7 +87,9 @@ extension AdoptSlots: WireMessage {
         let versionFloor = try reader.read(UInt64.self)
         // A version's index has 48 bits. A floor near the maximum would overflow later versions.
         guard versionFloor < 1 << 47 else { throw .invalid(field: "version floor", offset: at) }
-        self.init(slots: slots, epoch: epoch, versionFloor: versionFloor)
+        self.init(
+            slots: slots, epoch: epoch, versionFloor: versionFloor,
+            clock: try reader.readOptionalMessage())
     }
 }
 

@@ -27,12 +27,25 @@ extension CatalogView {
     /// The maximum number of queue entries that one call scans.
     private static let maxExpiryEntriesRead = 10_000
 
-    /// Returns up to `CatalogLimits.expiredRowsPerCommand` of the rows in the wanted sections that
-    /// have expired by `time`, oldest first.
-    func expiredRows(
-        by time: Timestamp, where isWanted: (SlotSection) -> Bool
+    /// Returns the group's clock as of the last entry, or as an entry at `reading` would have it.
+    package func clock(at reading: ClockReading? = nil) throws(StoreError) -> GroupClock {
+        var clock: GroupClock = try self.row(CatalogFamilies.rows, GroupClock.key) ?? GroupClock()
+        clock.time = try self.applied()?.time ?? clock.time
+        if let reading { clock.follow(reading) }
+        return clock
+    }
+
+    /// Returns the first `CatalogLimits.expiredRowsPerCommand` rows in a range of dates in a
+    /// `CatalogKeys.expiryQueue`.
+    func queuedRows(
+        of section: SlotSection?, after start: Timestamp = Timestamp(milliseconds: .min),
+        through end: Timestamp = Timestamp(milliseconds: .max)
     ) throws(StoreError) -> [SlotRowName] {
-        let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.expiryQueue(by: time))
+        guard start < end else { return [] }
+        let keys = [start, end].map {
+            CatalogKeys.expiryQueue(of: section, at: $0 + .milliseconds(1))
+        }
+        let cursor = self.scan(CatalogFamilies.rows, KeyRange(start: keys[0], end: keys[1]))
         var rows: [SlotRowName] = []
         var read = 0
         while rows.count < CatalogLimits.expiredRowsPerCommand, read < Self.maxExpiryEntriesRead,
@@ -41,7 +54,7 @@ extension CatalogView {
             read += 1
             let row = try Self.parse(pair.key, with: CatalogKeys.row(ofExpiry:))
             // Rows in other groups' slots are expired by their owner.
-            guard isWanted(row.section), let slot = row.slot,
+            guard let slot = row.slot,
                 case .owned = try self.ownership(of: slot)
             else { continue }
             rows.append(row)

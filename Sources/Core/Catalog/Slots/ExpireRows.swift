@@ -4,11 +4,12 @@ internal import Wire
 
 /// Expires rows such as user sessions, trashed items and old file versions.
 ///
-/// All of a group's expiring rows are in one queue, ordered by expiry. The leader proposes the
-/// first of them, and the command checks again that each has expired.
+/// Each kind of row has a queue, ordered by expiry. The leader proposes the first rows, and the
+/// command checks again that each has expired, or is stamped in the future and must be corrected.
+/// Without rows, it only logs the group's clock.
 package struct ExpireRows: Command {
     package static let rules = CommandRules(
-        tag: 170, scope: .dataGroups, proposer: .leader, isIdempotent: true)
+        tag: 170, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 
     /// At most `CatalogLimits.expiredRowsPerCommand`.
     package let rows: [SlotRowName]
@@ -21,22 +22,15 @@ package struct ExpireRows: Command {
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         for row in self.rows where entry.hasSpareRows {
             guard let slot = row.slot, try entry.enter(slot),
-                let value = try entry.view.value(of: row), try self.hasExpired(row, value, entry)
+                let value = try entry.view.value(of: row), let span = try row.lifespan(value)
             else { continue }
-            try row.section.expire(row.key, value, in: entry)
+            if let stamp = span.stamp, stamp > entry.now {
+                try row.section.kind.restamp(row.key, value, in: entry)
+            } else if entry.clock.hasEnded(span) {
+                try row.section.kind.expire(row.key, value, in: entry)
+            }
         }
         return .rowsExpired
-    }
-
-    private func hasExpired(
-        _ row: SlotRowName, _ value: [UInt8], _ entry: OpenEntry
-    ) throws(StoreError) -> Bool {
-        do throws(FormatError) {
-            guard let end = try row.section.expiry(of: value) else { return false }
-            return end <= entry.now
-        } catch {
-            throw .undecodable(row.key, error)
-        }
     }
 }
 
@@ -67,6 +61,12 @@ extension SlotRowName: WireMessage {
 }
 
 extension SlotRowName {
+    func lifespan(_ value: [UInt8]) throws(StoreError) -> Lifespan? {
+        do throws(FormatError) { return try self.section.kind.expiry(of: value) } catch {
+            throw .undecodable(self.key, error)
+        }
+    }
+
     /// The row's slot, or `nil` if the key is too short to contain one.
     package var slot: Slot? {
         let start = self.section.prefixBytes
@@ -76,26 +76,27 @@ extension SlotRowName {
 }
 
 extension CatalogKeys {
-    private static let expiryPrefix: [UInt8] = [Kind.expiry.rawValue]
-
-    /// Returns the key of a row's entry in the expiry queue, which is ordered by time.
+    /// Returns the key of a row's entry in the expiry queue of its kind.
     static func expiry(_ row: SlotRowName, at end: Timestamp) -> [UInt8] {
-        Self.key(.expiry) {
-            $0.write(end.milliseconds)
-            $0.write(row.section.rawValue)
-            $0.writeRaw(row.key)
-        }
+        Self.expiryQueue(of: row.section, at: end) + [row.section.rawValue] + row.key
     }
 
-    /// Returns the range of queue entries that expire by `time`.
-    static func expiryQueue(by time: Timestamp) -> KeyRange {
-        KeyRange(
-            start: Self.expiryPrefix, end: Self.key(.expiry) { $0.write(time.milliseconds + 1) })
+    /// Returns the key of a row's entry in the queue of every `Lifespan.stamp`.
+    static func stamp(of row: SlotRowName, _ stamp: Timestamp) -> [UInt8] {
+        Self.expiryQueue(of: nil, at: stamp) + [row.section.rawValue] + row.key
+    }
+
+    /// Returns a position in a kind's expiry queue or, for `nil`, in the queue of stamps.
+    static func expiryQueue(of section: SlotSection?, at time: Timestamp) -> [UInt8] {
+        Self.key(.expiry) {
+            $0.write(section?.rawValue ?? 0)
+            $0.write(time.milliseconds)
+        }
     }
 
     package static func row(ofExpiry key: [UInt8]) throws(FormatError) -> SlotRowName {
         var reader = KeyReader(key)
-        _ = try reader.read(UInt8.self)
+        _ = try reader.read(UInt16.self)
         _ = try reader.read(Int64.self)
         guard let section = SlotSection(rawValue: try reader.read()) else {
             throw .invalid(field: "row section", offset: 0)
@@ -105,11 +106,36 @@ extension CatalogKeys {
 }
 
 extension ExpireRows {
-    /// Returns a command for the first expired rows in the queue, or `nil` if there are none.
-    package static func due(at time: Timestamp, in view: CatalogView) throws(StoreError)
+    /// How often an idle group logs its clock. A restart of all its nodes loses the age since.
+    private static let clockPeriod = Duration.seconds(600)
+
+    /// Returns a command for the first rows that are due, or `nil` if the log needs no entry.
+    package static func due(at reading: ClockReading, in view: CatalogView) throws(StoreError)
         -> ExpireRows?
     {
-        let rows = try view.expiredRows(by: time) { !$0.isExpiredByDuty }
-        return rows.isEmpty ? nil : ExpireRows(rows)
+        let (logged, clock) = (try view.clock().time, try view.clock(at: reading))
+        var needsEntry =
+            !(.zero..<Self.clockPeriod ~= clock.time - logged)
+            || clock.skipped(since: logged) > .zero
+        var expired: [(end: Timestamp, row: SlotRowName)] = []
+        for section in SlotSection.allCases where section.isIndexed && !section.kind.isExpiredByDuty
+        {
+            let first = try view.queuedRows(of: section, through: clock.time)
+            for row in first {
+                guard let value = try view.value(of: row), let span = try row.lifespan(value) else {
+                    continue
+                }
+                if clock.hasEnded(span) { expired.append((span.end, row)) }
+            }
+            // Queries refuse by log time what has expired, even if it isn't old enough to delete.
+            if needsEntry || first.isEmpty { continue }
+            needsEntry = try !view.queuedRows(of: section, after: logged, through: clock.time)
+                .isEmpty
+        }
+        let rows =
+            try view.queuedRows(of: nil, after: clock.time + GroupClock.tolerance)
+            + expired.sorted { $0 < $1 }.map(\.row)
+        guard needsEntry || !rows.isEmpty else { return nil }
+        return ExpireRows(Array(rows.prefix(CatalogLimits.expiredRowsPerCommand)))
     }
 }

@@ -26,9 +26,9 @@ protocol SlotRowKind: Sendable {
         of key: [UInt8], _ value: [UInt8]
     ) throws(FormatError) -> IndexEntries
 
-    /// Returns the log time at which the row expires, or `nil` if it never does. The expiry queue
-    /// is an index, so a kind whose rows expire must set `isIndexed`.
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp?
+    /// Returns the row's lifespan, or `nil` if it never expires. The expiry queue is an index, so a
+    /// kind whose rows expire must set `isIndexed`.
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan?
 
     /// Whether a leader duty handles expired rows and requeues them, so that `ExpireRows` skips
     /// them.
@@ -39,15 +39,44 @@ protocol SlotRowKind: Sendable {
     static func expire(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
     ) throws(StoreError)
+
+    /// Rewrites or deletes a row whose `Lifespan.stamp` is in the future. By default it expires.
+    static func restamp(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError)
+}
+
+/// The log time for which a row is kept. It ends once both the date and the row's age say so.
+struct Lifespan {
+    let start: Timestamp
+    let end: Timestamp
+    /// The row's latest stamp, if it must be corrected when log time goes back to before that.
+    var stamp: Timestamp?
+}
+
+extension Lifespan {
+    init(from start: Timestamp, for lifetime: Duration) {
+        self.init(start: start, end: start + lifetime)
+    }
+
+    init(until end: Timestamp, for lifetime: Duration) {
+        self.init(start: end + lifetime * -1, end: end)
+    }
+
+    func stamped(_ stamp: Timestamp? = nil) -> Self {
+        Self(start: self.start, end: self.end, stamp: stamp ?? self.start)
+    }
 }
 
 extension SlotRowKind {
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? { nil }
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? { nil }
     static var isExpiredByDuty: Bool { false }
 
     static func expire(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
     ) throws(StoreError) { try entry.slotRows.set(Self.self, key, to: nil) }
+
+    static func restamp(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
+        try self.expire(key, value, in: entry)
+    }
 
     static var family: Family { CatalogFamilies.rows }
     static var isIndexed: Bool { false }

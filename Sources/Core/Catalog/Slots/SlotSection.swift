@@ -52,6 +52,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         EmailClaimRows.self,
         AccountPolicyRows.self,
         HistoryIDRows.self,
+        ChangeTimeRows.self,
     ]
 
     package let rawValue: UInt8
@@ -70,7 +71,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         return SlotSection(of: kind)
     }
 
-    private var kind: any SlotRowKind.Type { Self.kinds[Int(self.rawValue) - 1] }
+    var kind: any SlotRowKind.Type { Self.kinds[Int(self.rawValue) - 1] }
 
     package var family: Family { self.kind.family }
     var isIndexed: Bool { self.kind.isIndexed }
@@ -97,23 +98,14 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
     /// Returns a row's index entries, including its entry in the expiry queue.
     func indexEntries(of key: [UInt8], _ value: [UInt8]) throws(FormatError) -> IndexEntries {
         var indexes = try self.kind.indexEntries(of: key, value)
-        if let end = try self.kind.expiry(of: value) {
-            indexes.keys.append(CatalogKeys.expiry(SlotRowName(section: self, key: key), at: end))
+        if let span = try self.kind.expiry(of: value) {
+            let row = SlotRowName(section: self, key: key)
+            indexes.keys.append(CatalogKeys.expiry(row, at: span.end))
+            if let stamp = span.stamp { indexes.keys.append(CatalogKeys.stamp(of: row, stamp)) }
         }
         return indexes
     }
 
-    /// See `SlotRowKind.expiry`.
-    func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try self.kind.expiry(of: value)
-    }
-
-    var isExpiredByDuty: Bool { self.kind.isExpiredByDuty }
-
-    /// See `SlotRowKind.expire`.
-    func expire(
-        _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
-    ) throws(StoreError) { try self.kind.expire(key, value, in: entry) }
 }
 
 /// Identifies a slot row by section and key.

@@ -36,7 +36,7 @@ package struct CreateJoinToken: Command {
                 let number = pair.key.suffix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
                 return .joinTokenCreated(NodeID(number))
             }
-            if offer.expires <= entry.now { expired.append(pair.key) }
+            if offer.expires <= entry.clock.settledTime { expired.append(pair.key) }
         }
         for key in expired { entry.delete(rows, key) }
         let node = NodeID(try entry.view.maxNodeID().rawValue &+ 1)

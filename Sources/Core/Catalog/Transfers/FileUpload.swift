@@ -120,9 +120,9 @@ enum FileUploadRows: SlotRowKind {
     static let isIndexed = true
 
     /// Only finished uploads expire here. The upload sweep aborts abandoned ones.
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
         try FileUpload(decoding: value).finished.map {
-            $0.time + CatalogLimits.completedUploadLifetime
+            Lifespan(from: $0.time, for: CatalogLimits.completedUploadLifetime)
         }
     }
 }

@@ -55,7 +55,7 @@ struct Uploads {
     /// Records the arrival of a part, at most once per `CatalogLimits.uploadTouchInterval`.
     func touch(_ name: UploadName, _ progress: inout UploadProgress) {
         let now = self.entry.now
-        guard now - progress.touched >= CatalogLimits.uploadTouchInterval else { return }
+        if .zero..<CatalogLimits.uploadTouchInterval ~= now - progress.touched { return }
         self.entry.delete(
             CatalogFamilies.rows, CatalogKeys.uploadAge(name, touched: progress.touched))
         progress.touched = now
@@ -79,7 +79,7 @@ struct Uploads {
     /// Deletes a bounded number of expired upload results.
     func forgetCompleted() throws(StoreError) {
         let expired = try self.entry.view.completedUploads(
-            before: self.entry.now + (.zero - CatalogLimits.completedUploadLifetime),
+            before: self.entry.clock.date(aged: CatalogLimits.completedUploadLifetime),
             limit: CatalogLimits.completedUploadsSwept)
         for (name, completed) in expired {
             self.entry.delete(CatalogFamilies.rows, CatalogKeys.completedUpload(name))

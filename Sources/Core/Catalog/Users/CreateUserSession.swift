@@ -46,7 +46,9 @@ package struct CreateUserSession: Command {
         // Reauthentication must not revive a revoked session.
         if existing == nil, isReauthentication { return .signInRefused }
         if let factor = try entry.view.users.twoFactor(of: self.user) {
-            guard let used = factor.after(self.terms.proof) else { return .signInRefused }
+            guard let used = factor.after(self.terms.proof, at: entry.now) else {
+                return .signInRefused
+            }
             try entry.set(used, of: self.user)
         }
         if existing == nil { try Self.evictIfFull(sessions, in: entry) }

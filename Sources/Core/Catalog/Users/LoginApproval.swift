@@ -20,8 +20,10 @@ enum LoginApprovalRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .loginApproval
     static let isIndexed = true
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try LoginApproval(decoding: value).expires
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        Lifespan(
+            until: try LoginApproval(decoding: value).expires,
+            for: .seconds(LoginApproval.lifetimeSeconds))
     }
 
     static func slot(of login: TokenHash) -> Slot {

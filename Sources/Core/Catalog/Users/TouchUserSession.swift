@@ -29,8 +29,7 @@ package struct TouchUserSession: Command {
             var session = try entry.view.row(CatalogFamilies.rows, key, as: UserSession.self),
             session.user == self.user, entry.now < session.expires
         else { return .noSuchSession }
-        session.expires = entry.now + (session.expires - (session.lastUsed ?? session.created))
-        session.lastUsed = entry.now
+        session.use(at: entry.now)
         try entry.slotRows.set(UserSessionRows.self, key, to: session.encoded)
         return .sessionTouched
     }

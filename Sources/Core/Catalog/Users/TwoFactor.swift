@@ -22,10 +22,15 @@ package struct TwoFactor: Equatable, Sendable {
     }
 
     /// Returns the settings after consuming a code, or `nil` if it is missing or already used.
-    func after(_ proof: TwoFactorProof?) -> TwoFactor? {
+    func after(_ proof: TwoFactorProof?, at now: Timestamp) -> TwoFactor? {
+        // Codes are accepted one step early or late, so only a wrong clock explains a later step.
+        func isWrong(at step: UInt64) -> Bool {
+            self.lastStep > max(step, UInt64(clamping: now.seconds / 30)).adding(2)
+        }
         var factor = self
         switch proof {
-        case .code(let step)? where step > self.lastStep: factor.lastStep = step
+        case .code(let step)? where step > self.lastStep || isWrong(at: step):
+            factor.lastStep = step
         case .recoveryCode(let code)?:
             guard let place = self.recoveryCodes.firstIndex(of: code) else { return nil }
             factor.recoveryCodes.remove(at: place)

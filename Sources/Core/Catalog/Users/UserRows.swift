@@ -21,8 +21,18 @@ enum UserSessionRows: SlotRowKind {
         return IndexEntries(keys: [CatalogKeys.session(session.token, of: session.user)])
     }
 
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try UserSession(decoding: value).expires
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
+        let session = try UserSession(decoding: value)
+        let used = session.lastUsed ?? session.created
+        return Lifespan(start: used, end: session.expires, stamp: max(used, session.authenticated))
+    }
+
+    /// Cuts the session to its lifetime. Its sign-in must not become recent when that date comes.
+    static func restamp(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
+        var session: UserSession = try CatalogView.decode(value, of: self.family, key)
+        if session.lastUsed ?? session.created > entry.now { session.use(at: entry.now) }
+        if session.authenticated > entry.now { session.authenticated = Timestamp(milliseconds: 0) }
+        try entry.slotRows.set(Self.self, key, to: session.encoded)
     }
 }
 

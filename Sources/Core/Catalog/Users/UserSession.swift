@@ -45,7 +45,18 @@ package struct UserSession: Equatable, Sendable {
 
     /// Returns whether the session may take sensitive actions without the password.
     package func isRecentlyAuthenticated(at now: Timestamp) -> Bool {
-        self.mayManageAccount && now - self.authenticated < Self.maxAuthenticationAge
+        self.mayManageAccount && Self.isRecent(now - self.authenticated)
+    }
+
+    /// A sign-in that is further in the future than clocks may differ isn't recent.
+    static func isRecent(_ age: Duration) -> Bool {
+        GroupClock.tolerance * -1 <= age && age < Self.maxAuthenticationAge
+    }
+
+    /// Restarts the session's lifetime.
+    mutating func use(at now: Timestamp) {
+        self.expires = now + (self.expires - (self.lastUsed ?? self.created))
+        self.lastUsed = now
     }
 }
 

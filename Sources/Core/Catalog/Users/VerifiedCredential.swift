@@ -22,7 +22,7 @@ package enum VerifiedCredential: Equatable, Sendable {
 
     func isRecentlyAuthenticated(as name: UserName) -> Bool {
         if case .session(let signedIn, let age) = self {
-            signedIn.user.name == name && age < UserSession.maxAuthenticationAge
+            signedIn.user.name == name && UserSession.isRecent(age)
         } else {
             false
         }

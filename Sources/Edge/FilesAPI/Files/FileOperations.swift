@@ -90,7 +90,7 @@ enum FileOperations {
     ) -> JSONValue {
         let path = FileDocument.path(ofFolder: page.folder, in: drive)
         let fields = FileDocument.fields(of: request)
-        let locks = page.locks(at: request.drives.lockTime)
+        let locks = page.locks(at: request.drives.clusterTime)
         let (shared, linked) = (Set(page.shared), Set(page.linked))
         let children = page.children.map {
             FileDocument.make(

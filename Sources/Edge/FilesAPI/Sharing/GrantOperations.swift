@@ -59,7 +59,7 @@ enum GrantOperations {
         let expires = try document.time("expires_at").map {
             Timestamp(milliseconds: $0 / 1_000_000)
         }
-        if let expires, expires <= request.drives.environment.wallClock {
+        if let expires, expires <= request.drives.clusterTime {
             throw .invalid("expires_at", "The expiration date must be in the future")
         }
         let deadline = request.deadline

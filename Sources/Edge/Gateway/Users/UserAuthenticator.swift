@@ -131,17 +131,17 @@ package final class UserAuthenticator: Sendable {
     package func isRecentlyAuthenticated(
         _ session: UserSession, of exchange: APIExchange, deadline: Instant
     ) async throws(Refusal) -> Bool {
-        if session.isRecentlyAuthenticated(at: self.environment.wallClock) { return true }
+        if session.isRecentlyAuthenticated(at: self.cluster.clock.time) { return true }
         // The user may have just reauthenticated, at any edge.
         self.forget(session.token)
         let current = try await self.user(asking: exchange, allowsSetup: true, deadline: deadline)
-        return current?.session.isRecentlyAuthenticated(at: self.environment.wallClock) == true
+        return current?.session.isRecentlyAuthenticated(at: self.cluster.clock.time) == true
     }
 
     /// Updates the session's last-used time in the background, on a best-effort basis.
     private func noteUse(of session: UserSession) {
         let last = session.lastUsed ?? session.created
-        guard self.environment.wallClock - last >= CatalogLimits.sessionUseInterval else { return }
+        guard self.cluster.clock.time - last >= CatalogLimits.sessionUseInterval else { return }
         self.cluster.loop.spawn {
             do throws(ClusterError) {
                 _ = try await self.cluster.submit(

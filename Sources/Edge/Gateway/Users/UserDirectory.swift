@@ -119,7 +119,7 @@ package final class UserDirectory: Sendable {
     ) async throws(Refusal) -> (exact: Entry?, others: [Entry]) {
         let policy = try await self.policy(deadline: deadline)
         let seesAll =
-            policy.hasDirectory || caller.actsAsAdministrator(at: self.environment.wallClock)
+            policy.hasDirectory || caller.actsAsAdministrator(at: self.cluster.clock.time)
         var exact = try await self.entry(text, deadline: deadline)
         if !seesAll, EmailAddress(text) == nil { exact?.email = "" }
         let words = Self.words(of: text).prefix(Self.maxWords)

@@ -56,7 +56,7 @@ enum UploadOnlyFolders {
         let query = UploadReceiptQuery(of: name, in: folder, for: request.subject)
         do throws(DriveError) {
             let receipt = try await request.drives.query(query, deadline: request.deadline)
-            return receipt.expires > request.drives.environment.wallClock ? receipt.file : nil
+            return receipt.expires > request.drives.clusterTime ? receipt.file : nil
         } catch {
             guard case .refused = error else { throw DAVProblem(error) }
             return nil

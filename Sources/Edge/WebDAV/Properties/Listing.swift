@@ -195,7 +195,7 @@ struct Listing {
         }
         return Page(
             place: page.folder, children: page.children.items, hasMore: page.children.hasMore,
-            role: page.role(on:), locks: page.locks(at: self.request.drives.lockTime))
+            role: page.role(on:), locks: page.locks(at: self.request.drives.clusterTime))
     }
 
     private func describe(
@@ -210,7 +210,7 @@ struct Listing {
             ActiveLock(
                 lock, seenAt: href, nameCount: self.folder.names.count + (isSelf ? 0 : 1),
                 ancestors: place.ancestors + (isSelf ? [] : [item.number]),
-                now: self.request.drives.lockTime)
+                now: self.request.drives.clusterTime)
         }
         view.driveCreated = driveCreated
         view.isFavorite = self.favorites.contains(DriveItem(item.number, in: self.drive))

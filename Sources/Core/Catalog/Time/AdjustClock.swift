@@ -1,0 +1,37 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Tells a group that the date is correct, which it can't know by itself.
+package enum AdjustClock: Command {
+    /// Counts all of the last so many seconds of log time as uptime.
+    case advance(seconds: UInt32)
+    /// Sets log time to the leader's date, however far back that is.
+    case accept
+
+    package static let rules = CommandRules(
+        tag: 218, scope: .anyGroup, proposer: .operator, isIdempotent: true)
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case clockAdjusted = 218
+    }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        var clock = entry.clock
+        switch self {
+        case .advance(let seconds): clock.advance(since: clock.time + .seconds(-Int64(seconds)))
+        case .accept: clock.set(to: entry.reading.date, at: entry.reading)
+        }
+        try entry.setClock(clock)
+        return .clockAdjusted
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self == .accept)
+        if case .advance(let seconds) = self { writer.write(seconds) }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self = try reader.readBool() ? .accept : .advance(seconds: reader.read())
+    }
+}

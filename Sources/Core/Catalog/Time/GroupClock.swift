@@ -1,0 +1,179 @@
+package import Primitives
+internal import Wire
+
+/// What a leader's clocks show.
+package struct ClockReading: Equatable, Sendable {
+    /// Cluster time, which may jump.
+    package let date: Timestamp
+    let term: Term
+    /// Monotonic time since an instant that is fixed for the term, and that follows the entries of
+    /// all earlier terms.
+    let uptime: Duration
+
+    package init(date: Timestamp, term: Term, uptime: Duration) {
+        (self.date, self.term, self.uptime) = (date, term, uptime)
+    }
+
+    /// Creates the reading of a leader that has been running since 1970 with a correct clock.
+    package init(steady date: Timestamp) {
+        self.init(date: date, term: Term(1), uptime: .milliseconds(date.milliseconds))
+    }
+}
+
+/// A group's log time and age clock. `Design/clocks.md` has the rules.
+///
+/// Rows hold only dates. The clock lists the *gaps* of log time, which passed without a leader's
+/// monotonic time passing too. A row's age is the log time since its date, less the gaps since.
+package struct GroupClock: Equatable, Sendable {
+    /// How far the date may stray from monotonic time before that counts as a jump.
+    static let tolerance = Duration.seconds(2)
+    /// How far log time may go back, beyond undoing gaps.
+    static let maxSetback = Duration.seconds(86_400)
+    /// The uptime for which a gap can be undone.
+    private static let undoPeriod = Duration.seconds(30 * 86_400)
+    package static let maxGaps = 64
+    static let key = [CatalogKeys.Kind.clock.rawValue]
+
+    package internal(set) var time = AppliedPosition.start.time
+    /// The latest time from which log time has gone back.
+    private(set) var undone = AppliedPosition.start.time
+    /// The log time at one instant of a leader's term. The row is rewritten when this changes.
+    private(set) var anchor = ClockReading(
+        date: AppliedPosition.start.time, term: .zero, uptime: .zero)
+    /// Disjoint, in order, and not after `time`.
+    package private(set) var gaps: [Range<Timestamp>] = []
+
+    package init() {}
+
+    // MARK: Ages
+
+    /// Returns how much of the log time since a date wasn't uptime.
+    func skipped(since date: Timestamp) -> Duration {
+        self.gaps.reversed().prefix { $0.upperBound > date }
+            .reduce(.zero) { $0 + ($1.upperBound - max($1.lowerBound, date)) }
+    }
+
+    /// Returns the age of what is stamped with a date. It is negative for a date in the future.
+    package func age(of date: Timestamp) -> Duration {
+        self.time - date - self.skipped(since: date)
+    }
+
+    /// Returns the latest date that has reached an age.
+    package func date(aged age: Duration) -> Timestamp {
+        var date = self.time + age * -1
+        for gap in self.gaps.reversed() where gap.upperBound > date {
+            date = date + (gap.lowerBound - gap.upperBound)
+        }
+        return date
+    }
+
+    /// Returns when a lifespan ends by both date and age, unless further gaps delay it.
+    func end(of span: Lifespan) -> Timestamp {
+        span.start < span.end ? span.end + self.skipped(since: span.start) : span.end
+    }
+
+    func hasEnded(_ span: Lifespan) -> Bool { self.end(of: span) <= self.time }
+
+    /// The log time without the gaps that may still be undone.
+    var settledTime: Timestamp { self.date(aged: Self.undoPeriod) + Self.undoPeriod }
+
+    /// Returns how far a date seems to be ahead, or behind if negative, or zero if it is plausible.
+    /// A jump ahead looks like downtime, so only a recent one that is longer than a holiday counts.
+    package func error(of date: Timestamp) -> Duration {
+        if self.time - date > Self.maxSetback { return date - self.time }
+        let jump = self.skipped(since: self.date(aged: .seconds(86_400)))
+        return jump >= CatalogLimits.historyLifetime ? jump : .zero
+    }
+
+    // MARK: Changes
+
+    /// Moves on to the log time of an entry that is evaluated at `reading`.
+    package mutating func follow(_ reading: ClockReading) {
+        let previous = self.time
+        guard self.anchor.term != .zero else { return self.set(to: reading.date, at: reading) }
+        guard reading.term >= self.anchor.term else { return }
+        if reading.term > self.anchor.term { self.set(to: previous + reading.uptime, at: reading) }
+        self.time = max(previous, self.anchor.date + (reading.uptime - self.anchor.uptime))
+        let jump = reading.date - self.time
+        if jump > Self.tolerance {
+            self.gaps.append(self.time..<reading.date)
+            self.set(to: reading.date, at: reading)
+        } else if jump >= Self.tolerance * -1 {
+            self.time = max(previous, reading.date)
+        } else if reading.date + Self.maxSetback >= self.settledTime {
+            self.set(to: reading.date, at: reading)
+        }
+    }
+
+    mutating func set(to time: Timestamp, at reading: ClockReading) {
+        if time < self.time { self.undone = max(self.undone, self.time) }
+        self.time = time
+        self.anchor = ClockReading(date: time, term: reading.term, uptime: reading.uptime)
+        self.normalize()
+    }
+
+    /// Counts all log time since a date as uptime.
+    mutating func advance(since date: Timestamp) {
+        self.gaps = self.gaps.filter { $0.lowerBound < date }
+            .map { $0.lowerBound..<min($0.upperBound, date) }
+    }
+
+    /// Adds another clock's gaps and the time since it was read, so that its rows get no older.
+    package mutating func adopt(_ other: GroupClock) {
+        self.gaps += other.gaps
+        if self.time - other.time > Self.tolerance { self.gaps.append(other.time..<self.time) }
+        self.undone = max(self.undone, other.undone)
+        self.normalize()
+    }
+
+    private mutating func normalize() {
+        var gaps: [Range<Timestamp>] = []
+        for gap in self.gaps.sorted(by: { $0.lowerBound < $1.lowerBound }) {
+            let start = max(gap.lowerBound, gaps.last?.upperBound ?? gap.lowerBound)
+            let end = min(gap.upperBound, self.time)
+            if start < end { gaps.append(start..<end) }
+        }
+        // Moving a gap up to the next one makes only the dates between them younger. So the gap
+        // that is shortest for its age is moved.
+        func loss(_ place: Int) -> Double {
+            let gap = gaps[place]
+            return (gap.upperBound - gap.lowerBound) / (self.time - gap.upperBound)
+        }
+        while gaps.count > Self.maxGaps,
+            let place = gaps.indices.dropLast().min(by: { loss($0) < loss($1) })
+        {
+            let (gap, next) = (gaps.remove(at: place), gaps[place])
+            gaps[place] = (next.lowerBound + (gap.lowerBound - gap.upperBound))..<next.upperBound
+        }
+        self.gaps = gaps
+    }
+}
+
+extension GroupClock: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        for time in [self.time, self.undone, self.anchor.date] { writer.write(time) }
+        writer.write(self.anchor.term.rawValue)
+        writer.write(self.anchor.uptime.wholeNanoseconds)
+        writer.writeArray(self.gaps) {
+            $0.write($1.lowerBound)
+            $0.write($1.upperBound)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        (self.time, self.undone) = (try reader.readTimestamp(), try reader.readTimestamp())
+        self.anchor = ClockReading(
+            date: try reader.readTimestamp(), term: Term(try reader.read()),
+            uptime: .nanoseconds(try reader.read(Int64.self)))
+        self.gaps = try reader.readArray(field: "gaps", limit: Self.maxGaps) {
+            (reader) throws(FormatError) in
+            let (start, end) = (try reader.readTimestamp(), try reader.readTimestamp())
+            guard start <= end else { throw .invalid(field: "gap", offset: reader.offset) }
+            return start..<end
+        }
+    }
+}
