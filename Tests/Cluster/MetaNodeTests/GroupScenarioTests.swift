@@ -281,6 +281,8 @@ struct GroupScenarioTests {
             #expect(counters.truncations.value == 0)
             world.restart(away)
             try await world.allJoin()
+            // It catches up once the other voters have answered its survey.
+            try await world.simulator.loop.sleep(for: .seconds(1))
             for name in names[60...] {
                 _ = try await Self.create(name, in: world, through: leader)
             }
