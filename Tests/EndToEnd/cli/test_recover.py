@@ -100,6 +100,25 @@ def assert_has_files(user):
         assert user.send("GET", f"content/{path.removeprefix('drives/')}") == content
 
 
+def test_a_restored_snapshot_starts_a_new_generation(operator, tmp_path):
+    operator, ada = operator(nodes=1)
+    cluster = operator.cluster
+    cursor = ada.send("GET", "changes?folder=ada:1")["cursor"]
+    cluster.kill(1)
+    subprocess.run(["cp", "-a", operator.data, tmp_path / "snapshot"], check=True, timeout=60)
+    cluster.start(1)
+    ada.send("PUT", "content/ada/later", b"later", status=201)
+    cluster.kill(1)
+    shutil.rmtree(operator.data)
+    (tmp_path / "snapshot").rename(operator.data)
+
+    operator.follow("Restore a snapshot")
+
+    assert_has_files(ada)
+    ada.send("GET", "content/ada/later", status=404)
+    assert ada.send("GET", f"changes?folder=ada:1&since={cursor}")["reset"]
+
+
 def test_files_survive_the_loss_of_two_of_three_nodes(operator, tmp_path):
     operator, ada = operator(nodes=3)
     cluster = operator.cluster
