@@ -2,6 +2,7 @@ import Catalog
 import CatalogNames
 import Primitives
 import Testing
+import Wire
 
 @Suite struct MountTests {
     private let none = DriveSamples.noMounts
@@ -20,6 +21,19 @@ import Testing
         #expect(table.mounts == [DriveSamples.mount] && table.hidden.isEmpty)
         #expect(try world.send(SetMounts([], of: ada, replacing: table)) == .mountsSet)
         #expect(try self.table(world).mounts.isEmpty)
+    }
+
+    @Test func `a row that a slot move could not carry is never written`() throws {
+        let world = try DriveWorld()
+        let name = unwrap(ItemName(String(repeating: "N", count: 255)))
+        let mount = Mount(DriveSamples.mount.item, named: name)
+        func write(_ count: Int) throws -> Int {
+            let mounts = Array(repeating: mount, count: count)
+            _ = try world.group.send(AnyCommand(SetMounts(mounts, of: ada, replacing: self.none)))
+            return try self.table(world).mounts.count
+        }
+        #expect(try write(CatalogLimits.mountsPerUser) == 0)
+        #expect(try write(CatalogLimits.mountBytesPerUser / mount.encoded.count) > 200)
     }
 
     @Test func `the most recent former names of mounts are remembered`() throws {

@@ -125,6 +125,8 @@ package enum CatalogLimits {
     package static let linksPerItem = 100
     /// The maximum number of shared items and team drives that sync clients see in a user's drive.
     package static let mountsPerUser = 1_000
+    /// Their total encoded size. With the former names, it stays within `rowValueBytes`.
+    package static let mountBytesPerUser = 112 << 10
     /// The maximum number of former mount names that stay reserved per user, at 8 bytes each.
     package static let formerMountNames = 1_000
     /// The total size of the properties that clients store on a folder.

@@ -8,11 +8,16 @@ internal import Wire
 package enum RowSchema {
     /// Validates a value by decoding it as the type that its key requires.
     ///
-    /// - Throws: `FormatError` if the key is of no known kind or the value can't be decoded.
+    /// - Throws: `FormatError` if the key is of no known kind, or the value can't be decoded or is
+    ///   too large for a slot move or a restore.
     package static func check(
         _ value: [UInt8], at key: [UInt8], in family: Family
     ) throws(FormatError) {
         _ = try self.type(at: key, in: family)?.init(decoding: value)
+        guard value.count > CatalogLimits.rowValueBytes else { return }
+        guard family == CatalogFamilies.rows, let kind = CatalogKeys.Kind(rawValue: key[0]),
+            self.groupRows[kind] != nil
+        else { throw .invalid(field: "row size", offset: 0) }
     }
 
     private static func type(

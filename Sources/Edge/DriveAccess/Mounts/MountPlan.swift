@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import Wire
 
 /// Assigns names to mounts. A mount keeps its name, unless an item in the user's own drive takes
 /// it.
@@ -45,7 +46,11 @@ package enum MountPlan {
             }
             if let name { mounts.append(Mount(item.item, named: name)) }
         }
-        return mounts
+        var bytesLeft = CatalogLimits.mountBytesPerUser
+        return mounts.filter {
+            bytesLeft -= $0.encoded.count
+            return bytesLeft >= 0
+        }
     }
 
     /// Returns the candidates `Plans (anna)`, `Plans (anna 2)` and so on.
