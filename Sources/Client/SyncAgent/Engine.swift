@@ -85,9 +85,7 @@ final class Engine {
             throw error
         }
         if self.trees.position.writer == 0 {
-            self.trees.position.writer = setup.environment.randomBytes(8).reduce(0) {
-                $0 << 8 | UInt64($1)
-            }
+            self.trees.position.writer = setup.environment.randomNumber()
         }
         self.setup = setup
         self.scanner = Scanner(

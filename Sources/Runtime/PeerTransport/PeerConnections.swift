@@ -93,7 +93,7 @@ package final class PeerConnections: Peers {
             node: identity.node, cluster: identity.cluster, address: identity.address,
             limits: limits, metrics: metrics,
             log: log.component("peer"),
-            process: environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) },
+            process: environment.randomNumber(),
             started: environment.now, progress: progress)
         self.responder = responder
         self.local = LocalLane(context: self.context, responder: responder)

@@ -156,7 +156,7 @@ final class Evaluator {
             position: position, since: meta.environment.now, proposals: proposals)
         let (state, unapplied) = (driver.state, driver.replica.unappliedEntries)
         let (requests, overlay) = (proposals.map(\.request), self.overlay)
-        let history = meta.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
+        let history = meta.environment.randomNumber()
         meta.loop.spawn {
             do throws(StoreError) {
                 let outcome = try await meta.environment.blocking(.metadata) {

@@ -49,7 +49,7 @@ package final class LeaseTable: Sendable {
         self.links = links
         self.access = access
         self.streams = GroupStreams(access)
-        let epoch = Self.randomNumber(access.environment) | 1
+        let epoch = access.environment.randomNumber() | 1
         self.state = Mutex(State(index: LeaseIndex(capacityBytes: capacityBytes, epoch: epoch)))
         self.issued = registry.counter(
             "holdfast_edge_leases_issued_total", help: "Leases issued to cache nodes.")
@@ -150,7 +150,7 @@ package final class LeaseTable: Sendable {
             }
             return try await response.send(reader, to: exchange, as: LeaseUse(.issued))
         }
-        let id = LeaseID(rawValue: Self.randomNumber(self.access.environment))
+        let id = LeaseID(rawValue: self.access.environment.randomNumber())
         let secret = self.access.environment.randomBytes(LeaseToken.secretBytes)
         let token = LeaseToken(id, secret: secret)
         let content = try await self.firstContent(of: reader, settings, for: exchange)
@@ -291,9 +291,5 @@ package final class LeaseTable: Sendable {
         }
         for (poll, position) in polls { poll?.reached(LogIndex(position.sequence)) }
         return result
-    }
-
-    private static func randomNumber(_ environment: any Environment) -> UInt64 {
-        environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 }
