@@ -1,4 +1,5 @@
 import FileClient
+import Primitives
 import SyncPlan
 
 /// A queue of operations. Large files have their own, so that they don't hold up small ones.
@@ -87,8 +88,8 @@ struct JobResult: Sendable {
     let outcomes: [Result<Outcome, ItemError>]
 
     /// The number of the last change that the job has made on the server.
-    var newestChange: UInt128? {
-        zip(self.job.items, self.outcomes).compactMap { work, outcome -> UInt128? in
+    var newestChange: ChangeNumber? {
+        zip(self.job.items, self.outcomes).compactMap { work, outcome -> ChangeNumber? in
             guard case .success(.sent(let item?)) = outcome else { return nil }
             return item.change == work.entry.remoteStamp?.change ? nil : item.change
         }.max()

@@ -16,7 +16,7 @@ struct Pull: Sendable {
 struct RemoteFeed {
     let folder: RemoteFolder
     /// The folder's change number at the end of the last pass.
-    private(set) var change: UInt128 = 0
+    private(set) var change: ChangeNumber = .zero
     private var cursor: String
     private let user: String
     private let remotePath: String
@@ -68,11 +68,11 @@ struct RemoteFeed {
             self.cursor.isEmpty ? .expired : try await self.changes(self.cursor, written, update)
         if pass == .expired {
             update = RemoteUpdate(isComplete: true)
-            var newest: [UInt128] = []
+            var newest: [ChangeNumber] = []
             let listed = try await self.request { () async throws(FileClientError) in
                 try await self.folder.items(below: self.folder.number) { page in
                     for item in page { update.change(RemoteNode(item)) }
-                    newest.append(page.map(\.change).max() ?? 0)
+                    newest.append(page.map(\.change).max() ?? .zero)
                 }
             }
             newest.removeAll { $0 <= listed.change }
@@ -112,7 +112,7 @@ struct RemoteFeed {
     }
 
     private func changes(
-        _ cursor: String, _ seen: [UInt128], _ listing: RemoteUpdate
+        _ cursor: String, _ seen: [ChangeNumber], _ listing: RemoteUpdate
     ) async throws(SyncError) -> ChangePass {
         try await self.request { () async throws(FileClientError) in
             try await self.folder.changes(since: cursor, seen: seen) { number in

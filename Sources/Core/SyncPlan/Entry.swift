@@ -92,7 +92,7 @@ package struct RemoteStamp: Equatable, Sendable {
     /// A file's version ID. It is empty for a folder.
     package var version: String
     /// The change number, which for a folder covers everything below it.
-    package var change: UInt128
+    package var change: ChangeNumber
     /// The modification time in nanoseconds, as the writer stated it.
     package var modified: Int64
     /// The server's time of the last change.
@@ -100,7 +100,7 @@ package struct RemoteStamp: Equatable, Sendable {
     package var updatedBy: String
 
     package init(
-        number: UInt64, version: String, change: UInt128, modified: Int64, updated: Timestamp,
+        number: UInt64, version: String, change: ChangeNumber, modified: Int64, updated: Timestamp,
         updatedBy: String
     ) {
         self.number = number

@@ -213,7 +213,8 @@ extension Planner {
         let copy = self.freePlace(
             in: remote.place.parent,
             accepting: {
-                $0.remote?.content == remote.content && $0.remoteStamp?.change ?? 0 > theirs.change
+                $0.remote?.content == remote.content
+                    && $0.remoteStamp?.change ?? .zero > theirs.change
             }
         ) {
             ConflictName.make(

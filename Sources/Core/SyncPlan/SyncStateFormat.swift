@@ -180,7 +180,7 @@ enum SyncStateFormat {
         writer.writeOptional(entry.remoteStamp) { writer, stamp in
             writer.write(stamp.number)
             writer.writeString(stamp.version)
-            writer.write(stamp.change)
+            writer.write(stamp.change.rawValue)
             writer.write(stamp.modified)
             writer.write(stamp.updated.milliseconds)
             writer.writeString(stamp.updatedBy)
@@ -208,7 +208,8 @@ enum SyncStateFormat {
         }
         entry.remoteStamp = try reader.readOptional { (reader) throws(FormatError) in
             try RemoteStamp(
-                number: reader.read(), version: reader.readString(), change: reader.read(),
+                number: reader.read(), version: reader.readString(),
+                change: ChangeNumber(rawValue: reader.read()),
                 modified: reader.read(), updated: Timestamp(milliseconds: reader.read()),
                 updatedBy: reader.readString())
         }

@@ -118,7 +118,7 @@ extension FuzzTarget {
                 ($0.local, $0.synced, $0.remote) = (node, node, node)
                 $0.localStamp = LocalStamp(inode: 1, created: 2, modified: 3, changed: 4)
                 $0.remoteStamp = RemoteStamp(
-                    number: 1, version: "v", change: 2, modified: 3,
+                    number: 1, version: "v", change: ChangeNumber(rawValue: 2), modified: 3,
                     updated: Timestamp(milliseconds: 4), updatedBy: "ada")
             }
             trees.update(trees.create(isFolder: true)) { $0.local = Node(Place(.root, "b")) }

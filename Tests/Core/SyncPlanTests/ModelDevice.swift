@@ -121,7 +121,8 @@ final class ModelDevice {
 extension RemoteStamp {
     init(_ number: UInt64, _ item: ModelTree.Item) {
         self.init(
-            number: number, version: item.version, change: UInt128(item.change),
+            number: number, version: item.version,
+            change: ChangeNumber(rawValue: UInt128(item.change)),
             modified: item.modified.nanoseconds, updated: item.modified, updatedBy: "server")
     }
 }

@@ -114,7 +114,7 @@ struct ModelStep {
         case .delete:
             guard
                 !self.entry.isFolder
-                    || tree.items[number].map({ UInt128($0.change) })
+                    || tree.items[number].map({ ChangeNumber(rawValue: UInt128($0.change)) })
                         == self.entry.remoteStamp?.change
             else { return nil }
             tree.delete(number)

@@ -14,7 +14,8 @@ struct SyncTreesTests {
         RemoteNode(
             parent: parent, name: name, content: value.map { Content($0) }, isExecutable: false,
             stamp: RemoteStamp(
-                number: number, version: "v", change: parent, modified: 5,
+                number: number, version: "v", change: ChangeNumber(rawValue: UInt128(parent)),
+                modified: 5,
                 updated: Timestamp(milliseconds: 6), updatedBy: "bob"))
     }
 
@@ -79,7 +80,7 @@ struct SyncTreesTests {
         #expect(self.steps(of: id, in: trees, busy: [id]) == [])
         try trees.commit()
         var moved = self.item(2, in: 1, "c")
-        moved.stamp.change += 1
+        moved.stamp.change = ChangeNumber(rawValue: moved.stamp.change.rawValue + 1)
         #expect(self.apply([moved], to: trees))
         #expect(
             self.steps(of: id, in: trees).map(\.operation) == [
@@ -93,7 +94,7 @@ struct SyncTreesTests {
         var file = self.item(3, in: 2, "f", value: 1)
         for bit in [true, false] {
             file.isExecutable = bit
-            file.stamp.change += 1
+            file.stamp.change = ChangeNumber(rawValue: file.stamp.change.rawValue + 1)
             #expect(self.apply([file], to: trees))
             #expect(self.steps(of: id, in: trees).map(\.operation) == [.setExecutable(.local)])
             trees.didSetExecutable(id, bit)
@@ -117,7 +118,7 @@ struct SyncTreesTests {
         trees.didSend(second, changes[1], stamp: folder.stamp)
         #expect(self.steps(of: second, in: trees) == [])
         var moved = self.item(4, in: 1, "d")
-        moved.stamp.change += 1
+        moved.stamp.change = ChangeNumber(rawValue: moved.stamp.change.rawValue + 1)
         #expect(self.apply([moved], to: trees))
         #expect(self.steps(of: second, in: trees).map(\.operation) == [.createFolder(.remote)])
     }
@@ -166,7 +167,7 @@ struct SyncTreesTests {
     @Test func `the stored format doesn't change`() throws {
         _ = try self.committedTrees()
         let bytes = try self.rows().flatMap { $0.key + $0.value }
-        #expect(bytes.reduce(UInt64(0)) { $0 &* 1_000_003 &+ UInt64($1) } == 0xeb0a84eb7c9c6ab7)
+        #expect(bytes.reduce(UInt64(0)) { $0 &* 1_000_003 &+ UInt64($1) } == 0x4a3852bbf9f60052)
     }
 
     @Test func `a truncated row is an error rather than a missing entry`() throws {

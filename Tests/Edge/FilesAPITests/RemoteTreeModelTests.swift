@@ -14,7 +14,7 @@ private struct RandomWriter {
     private var random: SeededGenerator
     private var trash: [UInt64] = []
     /// The folder's contents, by its change number.
-    private(set) var history: [UInt128: [RemoteItem]] = [:]
+    private(set) var history: [ChangeNumber: [RemoteItem]] = [:]
 
     init(_ user: APIClient, root: RemoteFolder, top: UInt64, seed: UInt64) async throws {
         self.user = user
@@ -34,7 +34,8 @@ private struct RandomWriter {
     }
 
     private mutating func record() {
-        self.history[self.drive.items[self.top]?.change ?? 0] = self.drive.items(below: self.top)
+        self.history[self.drive.items[self.top]?.change ?? .zero] = self.drive.items(
+            below: self.top)
     }
 
     /// Sends one change, which may be refused.

@@ -13,7 +13,7 @@ package enum RemoteChange: Equatable, Sendable {
     case move(UInt64, from: RemotePlace, to: RemotePlace)
     case deleteFile(UInt64, at: RemotePlace, version: String)
     /// Deletes a folder unless it or anything below it has changed since `change`.
-    case deleteFolder(UInt64, at: RemotePlace, change: UInt128)
+    case deleteFolder(UInt64, at: RemotePlace, change: ChangeNumber)
     case setExecutable(UInt64, version: String, Bool)
 
     /// The position of the change's action in a request. An edge runs only consecutive changes with

@@ -6,14 +6,14 @@ package struct FolderState: Equatable, Sendable {
     /// The position in the change feed.
     package var cursor: String
     /// The number of the last change to the folder or to anything below it.
-    package var change: UInt128
+    package var change: ChangeNumber
     package var totals: FolderTotals
     package var isWritable: Bool
     /// The edge's clock when it answered.
     package var serverTime: Timestamp
 
     package init(
-        cursor: String, change: UInt128, totals: FolderTotals, isWritable: Bool,
+        cursor: String, change: ChangeNumber, totals: FolderTotals, isWritable: Bool,
         serverTime: Timestamp
     ) {
         self.cursor = cursor
@@ -63,7 +63,7 @@ extension RemoteFolder {
     /// - Throws: `.refused` with 404 if the folder is in the trash or no longer accessible, and
     ///   `.changedWhileRead` if folders keep being moved in.
     package func changes(
-        since cursor: String, seen: [UInt128] = [], isKnown: (UInt64) async -> Bool
+        since cursor: String, seen: [ChangeNumber] = [], isKnown: (UInt64) async -> Bool
     ) async throws(FileClientError) -> ChangePass {
         let start = FeedCursor(cursor)
         var seen = seen
@@ -98,12 +98,12 @@ extension RemoteFolder {
     /// Returns the newest change number on each page.
     private func list(
         _ folder: UInt64, into listed: inout ListedFolders
-    ) async throws(FileClientError) -> [UInt128] {
-        var (items, newest) = ([RemoteItem](), [UInt128]())
+    ) async throws(FileClientError) -> [ChangeNumber] {
+        var (items, newest) = ([RemoteItem](), [ChangeNumber]())
         do throws(FileClientError) {
             let interrupted = try await self.list(folder) { page in
                 items += page
-                newest.append(page.map(\.change).max() ?? 0)
+                newest.append(page.map(\.change).max() ?? .zero)
             }
             listed.add(items, below: folder, interrupted: interrupted)
         } catch {
@@ -115,7 +115,7 @@ extension RemoteFolder {
 
     /// Reads the feed to its end. Returns `nil` if the cursor has expired.
     private func pass(
-        since cursor: String, _ seen: [UInt128]
+        since cursor: String, _ seen: [ChangeNumber]
     ) async throws(FileClientError) -> (EventSet, FolderState)? {
         var events = EventSet()
         var cursor = cursor
@@ -150,7 +150,7 @@ extension RemoteFolder {
         let id = self.id(self.number)
         let page = try await self.get(["changes"], [("folder", id)] + query)
         guard let cursor = page["cursor"]?.text, let folder = page["folder"],
-            let change = folder["change"]?.text.flatMap({ UInt128($0) }),
+            let change = folder["change"]?.text.flatMap({ ChangeNumber($0) }),
             let totals = FolderTotals(folder), let time = DriveFile.time(page["time"]?.text)
         else { throw self.malformedResponse }
         guard folder["status"] != .text("deleted") else { throw .inTrash(id) }

@@ -24,15 +24,17 @@ extension RemoteFolder {
 
     /// Returns the digest of everything below the folder and the folder's change number, or `nil`
     /// if it changed between two pages.
-    package func digest() async throws(FileClientError) -> (digest: TreeDigest, change: UInt128)? {
+    package func digest() async throws(FileClientError) -> (
+        digest: TreeDigest, change: ChangeNumber
+    )? {
         var digest = TreeDigest()
-        var changes: Set<UInt128> = []
+        var changes: Set<ChangeNumber> = []
         // These pages are small whatever their number of items.
         let limit = min(2 * self.pageItems, Self.maxPageItems)
         try await self.pages(below: self.number, [("digest", "true"), ("limit", "\(limit)")]) {
             (page) throws(FileClientError) in
             guard let part = page["digest"]?.text.flatMap({ Hex.decode($0) }),
-                let change = page["folder"]?["change"]?.text.flatMap({ UInt128($0) })
+                let change = page["folder"]?["change"]?.text.flatMap({ ChangeNumber($0) })
             else { throw self.malformedResponse }
             digest.add(digest: part)
             changes.insert(change)

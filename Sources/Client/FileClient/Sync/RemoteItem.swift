@@ -69,12 +69,12 @@ package struct RemoteItem: Equatable, Sendable {
     /// The current version, or `nil` if the item is a folder.
     package var file: File?
     /// The number of the last change to the item or to anything below it.
-    package var change: UInt128
+    package var change: ChangeNumber
     package var updated: Timestamp
     package var updatedBy: String
 
     package init(
-        number: UInt64, place: RemotePlace, file: File?, change: UInt128, updated: Timestamp,
+        number: UInt64, place: RemotePlace, file: File?, change: ChangeNumber, updated: Timestamp,
         updatedBy: String
     ) {
         self.number = number
@@ -109,7 +109,7 @@ extension RemoteItem {
     init?(_ value: JSONValue) {
         guard let number = Self.number(in: value["id"]), let kind = value["kind"]?.text,
             let name = value["name"]?.text,
-            let change = value["change"]?.text.flatMap({ UInt128($0) }),
+            let change = value["change"]?.text.flatMap({ ChangeNumber($0) }),
             let updated = DriveFile.time(value["updated_at"]?.text)
         else { return nil }
         self.init(

@@ -44,7 +44,7 @@ package final class RemoteWatcher: Sendable {
     /// - Parameters:
     ///   - change: The folder's change number, as the caller last read it.
     ///   - isActive: Whether changes are frequent enough to keep a WebSocket open.
-    package func wait(after change: UInt128, isActive: Bool) async {
+    package func wait(after change: ChangeNumber, isActive: Bool) async {
         self.listen(after: change, isActive: isActive)
         await withTaskCancellationHandler {
             await withUnsafeContinuation { (waiter: UnsafeContinuation<Void, Never>) in
@@ -64,7 +64,7 @@ package final class RemoteWatcher: Sendable {
     package func close() { self.state.withLock { $0.listener.take() }?.task.cancel() }
 
     /// Starts the right kind of listener, unless it is running or there is nothing to wait for.
-    private func listen(after change: UInt128, isActive: Bool) {
+    private func listen(after change: ChangeNumber, isActive: Bool) {
         let now = self.edges.loop.now
         let state = self.state.withLock { $0 }
         let mayOpen = state.lastSocketOpened.map { now - $0 >= Self.reconnectInterval } ?? true
@@ -127,14 +127,14 @@ package final class RemoteWatcher: Sendable {
     }
 
     /// Returns once the folder has changed, or after one long poll.
-    private func poll(after change: UInt128) async {
+    private func poll(after change: ChangeNumber) async {
         let id = self.folder.id(self.folder.number)
         do {
             // This request fails over, and so finds an edge for the long poll.
             let latest = try await self.folder.api.send(
                 .get, ["changes"], query: [("folder", id)], about: id)
             guard let page = JSONValue(latest.body), let cursor = page["cursor"]?.text,
-                let current = page["folder"]?["change"]?.text.flatMap({ UInt128($0) })
+                let current = page["folder"]?["change"]?.text.flatMap({ ChangeNumber($0) })
             else { throw self.folder.malformedResponse }
             guard current == change else { return }
             let query = [
