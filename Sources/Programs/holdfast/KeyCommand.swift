@@ -199,32 +199,18 @@ struct KeyCommand {
                 let key = try await cluster.rotateLinkKey()
                 OutputLine.write("created link signing key \(key.id); existing links remain valid")
             case .rotateIntermediate:
-                try await self.rotateIntermediate(
-                    OperatorAuthority(cluster, root: identity.authority), environment)
+                let authority = try OperatorAuthority(cluster, root: identity.authority)
+                for error in try await authority.rotateIntermediate() {
+                    OutputLine.write("a meta node will have to fetch it from the others: \(error)")
+                }
+                OutputLine.write(
+                    "installed a new intermediate; nodes reject the old one in a minute")
             case .addSigner(let file, let id, let grant):
                 let key = try await self.publicKey(in: file, environment)
                 let added = try await cluster.addSigner(key, id: id, grant: grant)
                 OutputLine.write("added key pair \(added.id) for \(Self.scope(of: grant))")
             }
         }
-    }
-
-    private func rotateIntermediate(
-        _ authority: OperatorAuthority, _ environment: RealEnvironment
-    ) async throws(OperatorError) {
-        for failure in try await authority.rotateIntermediate() {
-            OutputLine.write("a meta node will have to fetch it from the others: \(failure)")
-        }
-        OutputLine.write("installed a new intermediate; nodes reject the old one in a minute")
-        guard let root = try authority.reissuedRoot() else { return }
-        let (path, files) = (self.directory + "/authority/ca.pem", environment.files)
-        do throws(FileError) {
-            try await environment.blocking(.disk) { () throws(FileError) in
-                try files.replace(path, with: Array(root.utf8))
-                try ProgramEnvironment.giveToDirectoryOwner(path)
-            }
-        } catch { throw .unreadable(path: path, "\(error)") }
-        OutputLine.write("updated \(path); give it to the HTTPS clients that trust the old one")
     }
 
     private func publicKey(

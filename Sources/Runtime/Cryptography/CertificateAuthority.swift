@@ -11,6 +11,8 @@ package struct CertificateAuthority: Sendable {
     package static let issuedValidity: Duration = .seconds(90 * 86_400)
     /// How far certificates are backdated, to tolerate clock skew.
     package static let backdating: Duration = .seconds(3_600)
+    /// Authorities are backdated further, since a corrected clock doesn't replace them.
+    private static let authorityBackdating: Duration = .seconds(10 * 365 * 86_400)
     /// How long after an intermediate's creation nodes still accept its predecessors.
     package static let overlap: Duration = .seconds(60)
 
@@ -24,28 +26,27 @@ package struct CertificateAuthority: Sendable {
     package static func create(
         cluster: ClusterID, now: Timestamp
     ) throws(CertificateError) -> CertificateAuthority {
-        try Self(cluster: cluster, key: CertificateBuilder.makeKey(), under: nil, now: now)
+        try Self(cluster: cluster, under: nil, now: now)
     }
 
     /// Creates an intermediate under this root.
+    ///
+    /// - Parameter previous: The start of an intermediate that it must follow, whatever the date.
     package func createIntermediate(
-        now: Timestamp
+        now: Timestamp, after previous: Timestamp? = nil
     ) throws(CertificateError) -> CertificateAuthority {
-        try Self(cluster: self.cluster, key: CertificateBuilder.makeKey(), under: self, now: now)
-    }
-
-    /// Returns this root with a new certificate for the same name and key, so that everything it
-    /// has issued stays valid.
-    package func reissued(now: Timestamp) throws(CertificateError) -> CertificateAuthority {
-        try Self(cluster: self.cluster, key: self.key, under: nil, now: now)
+        try Self(cluster: self.cluster, under: self, now: now, after: previous)
     }
 
     private init(
-        cluster: ClusterID, key: KeyHandle, under root: CertificateAuthority?, now: Timestamp
+        cluster: ClusterID, under root: Self?, now: Timestamp, after previous: Timestamp? = nil
     ) throws(CertificateError) {
+        let key = try CertificateBuilder.makeKey()
+        var start = now + (.zero - Self.authorityBackdating)
+        if let previous { start = max(start, previous + .seconds(1)) }
         let builder = try CertificateBuilder(
             commonName: "Holdfast \(root == nil ? "cluster" : "intermediate") \(cluster)", key: key,
-            validFrom: now + (.zero - Self.backdating), until: now + Self.validity)
+            validFrom: start, until: now + Self.validity)
         try builder.extend(
             issuer: root?.certificate,
             [

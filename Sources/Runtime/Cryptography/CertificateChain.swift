@@ -18,15 +18,11 @@ package struct CertificateChain: Sendable {
     /// The certified key, as a SubjectPublicKeyInfo in DER (RFC 5280 §4.1.2.7).
     package var publicKey: [UInt8] { X509Fields.publicKey(of: self.first) }
 
-    /// The start of the issuing intermediate's validity, by which a cluster's intermediates are
-    /// ordered. It is `nil` if the chain has none.
-    package var intermediateStart: Timestamp? {
-        self.certificates.dropFirst().first.map { X509Fields.validity(of: $0.pointer).lowerBound }
+    /// The validity of the issuing intermediate, or `nil` if the chain has none. A cluster's
+    /// intermediates are ordered by its start.
+    package var intermediatePeriod: ClosedRange<Timestamp>? {
+        self.certificates.dropFirst().first.map { X509Fields.validity(of: $0.pointer) }
     }
-
-    /// Whether this CA certificate allows an intermediate below it. Roots of earlier releases
-    /// don't.
-    package var allowsIntermediate: Bool { X509_get_pathlen(self.first) != 0 }
 
     /// Returns whether the chain's last certificate is signed with the key of `root`.
     package func ends(at root: CertificateChain) -> Bool {

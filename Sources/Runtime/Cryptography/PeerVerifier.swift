@@ -6,14 +6,16 @@ struct NodeTrust: Sendable {
     let cluster: ClusterID
     /// The SHA-256 of the root's public key, if the root is to be taken from the peer's chain.
     var rootFingerprint: [UInt8]?
-    /// The start of the intermediate that certified this process, which replaces all earlier ones.
-    var intermediateStart: Timestamp?
+    /// The validity of this process's intermediate, which replaces all that start earlier.
+    var intermediate: ClosedRange<Timestamp>?
     let now: @Sendable () -> Timestamp
     let isRevoked: @Sendable (NodeID) -> Bool
 
     func isReplaced(intermediate start: Timestamp) -> Bool {
-        guard let own = self.intermediateStart, start < own else { return false }
-        return self.now() > own + CertificateAuthority.backdating + CertificateAuthority.overlap
+        guard let own = self.intermediate, start < own.lowerBound else { return false }
+        // The age is negative if a clock that was ahead created it.
+        let age = self.now() + CertificateAuthority.validity - own.upperBound
+        return max(age, .zero - age) > CertificateAuthority.overlap
     }
 }
 
@@ -119,8 +121,7 @@ final class PeerVerifier: @unchecked Sendable {
 
     /// Verifies everything about a node's chain but its dates.
     ///
-    /// The root counts only as a name and a key (RFC 5280 §6.1.1). Those of earlier releases would
-    /// expire, and allow no intermediate.
+    /// The root counts only as a name and a key (RFC 5280 §6.1.1).
     private static func certifiedNode(
         _ store: OpaquePointer?, _ trust: NodeTrust
     ) throws(Rejection) -> (node: NodeID, roles: NodeRoles) {
@@ -131,10 +132,6 @@ final class PeerVerifier: @unchecked Sendable {
             }
         }
         X509_STORE_CTX_set_flags(store, UInt(X509_V_FLAG_NO_CHECK_TIME))
-        // The length of the chain is checked below.
-        X509_STORE_CTX_set_verify_cb(store) { isValid, store in
-            X509_STORE_CTX_get_error(store) == X509_V_ERR_PATH_LENGTH_EXCEEDED ? 1 : isValid
-        }
         try Self.verifyChain(store)
         X509_STORE_CTX_set_error(store, X509_V_OK)
         let chain = X509Fields.certificates(in: X509_STORE_CTX_get0_chain(store))

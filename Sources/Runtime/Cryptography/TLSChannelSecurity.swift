@@ -41,7 +41,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
         let trust = Trust.authorities(authority)
         let nodes = NodeTrust(
             cluster: cluster,
-            intermediateStart: try CertificateChain(pem: identity.certificatePEM).intermediateStart,
+            intermediate: try CertificateChain(pem: identity.certificatePEM).intermediatePeriod,
             now: now, isRevoked: isRevoked)
         // A joining node has only the root's fingerprint, so the server presents the root too.
         let rooted = identity.with(certificatePEM: identity.certificatePEM + "\n" + authority)

@@ -94,6 +94,18 @@ struct EnrollmentScenarioTests {
         #expect(areValid)
     }
 
+    @Test func `an intermediate from a clock that was ahead can be replaced`() throws {
+        let cluster = try TLSCluster(nodeCount: 3)
+        var starts: [Timestamp] = []
+        for days in [400, -400] {
+            cluster.skip(days: days)
+            cluster.pass(.seconds(40))
+            #expect(try cluster.operate { try await $1.rotateIntermediate() } == [])
+            starts.append(try #require(try cluster.identity(3).intermediate).period.lowerBound)
+        }
+        #expect(starts[0] < starts[1])
+    }
+
     @Test func `a new intermediate and master key reach a node that was down`() throws {
         let cluster = try TLSCluster(nodeCount: 3)
         cluster.pass(.seconds(20))

@@ -49,6 +49,14 @@ import Testing
         #expect(try self.rejection(of: admin, by: server, after: .seconds(75)) == "")
     }
 
+    @Test func `an intermediate from a clock that was ahead takes effect`() throws {
+        let ahead = try self.ours.authority.createIntermediate(now: self.now + .seconds(40_000_000))
+        #expect(ahead.period.contains(self.now))
+        let server = try ahead.issue(node: NodeID(1), roles: .all, now: self.now)
+        let old = try self.intermediate.issue(node: NodeID(2), roles: .all, now: self.now)
+        #expect(try self.rejection(of: old, by: server).contains("replaced"))
+    }
+
     @Test func `nodes don't depend on the dates of the root and the intermediate`() throws {
         let later = CertificateAuthority.validity + .seconds(86_400)
         let pairs = try (1...2).map {
@@ -58,7 +66,7 @@ import Testing
     }
 
     @Test func `HTTPS clients accept a server under the intermediate, but no node`() throws {
-        let root = try self.ours.authority.reissued(now: self.now).pem.certificatePEM
+        let root = self.ours.authority.pem.certificatePEM
         func error(_ pair: CertifiedKey) throws -> StreamError? {
             try Handshake(
                 .https(trust: .authorities(root)), as: .clientOfHost("localhost"),

@@ -27,6 +27,9 @@ struct CertificateIssuer: Sendable {
             do throws(EnrollmentError) {
                 switch request {
                 case .install(let intermediate):
+                    if let later = self.renewal.credentials.certificate(notBefore: intermediate) {
+                        return EnrollmentResponse(result: .success(Credentials(certificate: later)))
+                    }
                     try await self.renewal.install(Credentials(intermediate: intermediate))
                     return EnrollmentResponse(result: .success(Credentials()))
                 case .apply(let application) where self.meta == nil:

@@ -49,7 +49,7 @@ final class NodeCredentials: ChannelSecurity {
 
     var security: TLSChannelSecurity { self.current.withLock { $0.security } }
     var chain: CertificateChain { self.current.withLock { $0.chain } }
-    /// The cluster's intermediate. Only meta nodes have it, and in an old cluster not even they.
+    /// The cluster's intermediate. Only meta nodes have it.
     var intermediate: CertificateAuthority? { self.current.withLock { $0.intermediate } }
 
     var validities: [(name: String, validity: ClosedRange<Timestamp>)] {
@@ -138,6 +138,14 @@ final class NodeCredentials: ChannelSecurity {
             if !added.isEmpty { try write(ring.text, to: File.masterKeys) }
         }
         return changed
+    }
+
+    /// Returns the current intermediate's certificate, unless the one in `pem` starts later.
+    func certificate(notBefore pem: String) -> String? {
+        guard let own = self.intermediate, let offered = try? CertificateChain(pem: pem),
+            offered.ends(at: self.root), offered.validity.lowerBound <= own.period.lowerBound
+        else { return nil }
+        return own.pem.certificatePEM
     }
 
     /// Returns the intermediate in `pem`, or `nil` if it is the current one.

@@ -27,11 +27,6 @@ package struct OperatorAuthority: Sendable {
         roles: NodeRoles, zone: String? = nil, url: PublicURL? = nil, lifetime: Duration
     ) async throws(OperatorError) -> JoinToken {
         let root = try self.rootCertificate()
-        guard root.allowsIntermediate else {
-            throw .refused(
-                "this cluster is from an earlier release and can't certify nodes yet; run "
-                    + "`holdfast key rotate-intermediate` once")
-        }
         let nodes = try await self.admin.nodes()
         let site = url.map { CacheSite(url: $0.description) }
         if let site { try Self.checkHasOwnHost(site, among: nodes) }
@@ -63,6 +58,12 @@ package struct OperatorAuthority: Sendable {
     ///
     /// - Returns: The meta nodes that didn't take it, with the reasons. At least one did.
     package func rotateIntermediate() async throws(OperatorError) -> [String] {
+        try await self.rotateIntermediate(after: nil)
+    }
+
+    private func rotateIntermediate(
+        after previous: Timestamp?
+    ) async throws(OperatorError) -> [String] {
         let contacts = Self.contacts(.meta, among: try await self.admin.nodes())
         let (environment, root) = (self.admin.environment, self.root)
         let (intermediate, security) = try Self.certifying { () throws(CertificateError) in
@@ -70,31 +71,34 @@ package struct OperatorAuthority: Sendable {
             let security = try TLSChannelSecurity.peers(
                 identity: try CertifiedKey.selfSigned(now: now), authority: root.pem.certificatePEM,
                 cluster: root.cluster, now: { environment.wallClock }, isRevoked: { _ in false })
-            return (try root.createIntermediate(now: now), security)
+            return (try root.createIntermediate(now: now, after: previous), security)
         }
         var failures: [String] = []
+        var laterStarts: [Timestamp] = []
         for var contact in contacts {
             contact.address = self.admin.configuration.routes[contact.node] ?? contact.address
             do throws(EnrollmentError) {
-                _ = try await EnrollmentExchange.send(
+                let answer = try await EnrollmentExchange.send(
                     .install(intermediate: intermediate.text), to: contact, security: security,
                     in: environment)
+                guard let later = answer.certificate else { continue }
+                failures.append("node \(contact.node) has a later intermediate")
+                if let start = try? CertificateChain(pem: later).validity.lowerBound,
+                    start < environment.wallClock
+                {
+                    laterStarts.append(start)
+                }
             } catch { failures.append("\(error)") }
+        }
+        // A clock that was ahead created the current one.
+        if previous == nil, let latest = laterStarts.max() {
+            return try await self.rotateIntermediate(after: latest)
         }
         guard failures.count < contacts.count else {
             throw .refused(
                 "no meta node took the intermediate: \(failures.joined(separator: "; "))")
         }
         return failures
-    }
-
-    /// Returns a new certificate for a root of an earlier release, under which HTTPS clients would
-    /// reject an intermediate. Returns `nil` for any other root.
-    package func reissuedRoot() throws(OperatorError) -> String? {
-        guard try !self.rootCertificate().allowsIntermediate else { return nil }
-        return try Self.certifying { () throws(CertificateError) in
-            try self.root.reissued(now: self.admin.environment.wallClock).pem.certificatePEM
-        }
     }
 
     /// Checks that a cache node doesn't share its host with another node. Browsers would send it

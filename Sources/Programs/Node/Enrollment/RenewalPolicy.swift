@@ -24,7 +24,7 @@ struct RenewalPolicy {
         var renewed = Credentials()
         let chain = try CertificateChain(pem: application.certificate)
         // A node that has a later intermediate than this one would refuse the result.
-        if let start = chain.intermediateStart, start > self.start { return renewed }
+        if let period = chain.intermediatePeriod, period.lowerBound > self.start { return renewed }
         if !self.isCurrent(chain) {
             renewed.certificate = try self.intermediate.certify(
                 publicKey, node: application.node, roles: roles, now: self.now)
@@ -51,6 +51,6 @@ struct RenewalPolicy {
     var start: Timestamp { self.intermediate.period.lowerBound }
 
     private func isCurrent(_ chain: CertificateChain) -> Bool {
-        chain.intermediateStart == self.start && Self.isFresh(chain, at: self.now)
+        chain.intermediatePeriod == self.intermediate.period && Self.isFresh(chain, at: self.now)
     }
 }
