@@ -28,7 +28,7 @@ package struct BackupRecord: Sendable {
     package let time: Timestamp
     /// The time in its name, which orders the backups. It is later than `time` only if an earlier
     /// backup was made while the clock was ahead.
-    let position: Timestamp
+    package let position: Timestamp
     /// The keys that wrap the secrets in the rows.
     package let masterKeys: MasterKeyRing
     /// All groups in ascending order, starting with group 0. Each slot is in exactly one.

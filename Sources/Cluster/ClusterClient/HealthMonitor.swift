@@ -99,7 +99,7 @@ package struct HealthMonitor: Sendable {
         status.backup = cluster.backupStatus.map { backup in
             let maxAge = backup.interval.map { $0 * 2 } ?? Self.maxManualBackupAge
             return ClusterStatus.Backup(
-                ageSeconds: UInt64(clamping: (cluster.clock.time - backup.time).components.seconds),
+                ageSeconds: (cluster.clock.time - backup.time).components.seconds,
                 maxAgeSeconds: UInt64(clamping: maxAge.components.seconds))
         }
         return status

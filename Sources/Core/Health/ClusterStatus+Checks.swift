@@ -52,8 +52,10 @@ extension ClusterStatus {
     }
 
     private var oldBackup: [String] {
-        guard let backup, backup.ageSeconds > backup.maxAgeSeconds else { return [] }
-        return ["it was made \(Self.span(backup.ageSeconds)) ago"]
+        guard let backup else { return [] }
+        guard backup.ageSeconds > -3_600 else { return ["its date is in the future"] }
+        guard backup.ageSeconds > backup.maxAgeSeconds else { return [] }
+        return ["it was made \(Self.span(backup.ageSeconds.magnitude)) ago"]
     }
 
     private func onEachNode(_ findings: (NodeReport) -> [String]) -> [String] {

@@ -80,11 +80,12 @@ package struct ClusterStatus: Codable, Equatable, Sendable {
     }
 
     package struct Backup: Codable, Equatable, Sendable {
-        package let ageSeconds: UInt64
+        /// Negative if a clock that was ahead dated the backup.
+        package let ageSeconds: Int64
         /// The age beyond which it is too old.
         package let maxAgeSeconds: UInt64
 
-        package init(ageSeconds: UInt64, maxAgeSeconds: UInt64) {
+        package init(ageSeconds: Int64, maxAgeSeconds: UInt64) {
             self.ageSeconds = ageSeconds
             self.maxAgeSeconds = maxAgeSeconds
         }

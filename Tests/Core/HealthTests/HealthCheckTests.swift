@@ -60,6 +60,12 @@ struct HealthCheckTests {
         #expect(cluster.check().problems == [])
     }
 
+    @Test func `a backup with a future date doesn't count as recent`() {
+        var cluster = Cluster()
+        cluster.known.backup = .init(ageSeconds: -86_400, maxAgeSeconds: 48 * 3_600)
+        #expect(cluster.check().problems.map(\.details) == [["its date is in the future"]])
+    }
+
     @Test func `a schedule that fails is a problem even before the first backup`() {
         var cluster = Cluster()
         cluster.known.backup = nil

@@ -87,7 +87,10 @@ package struct StatusTable: Sendable {
                 events.indices.contains(losses) ? events[losses] : "the loss of any \(losses) nodes"
             lines.append("durability: an acknowledged write survives " + event)
         }
-        let age = status.backup.map { TransferText.span(seconds: $0.ageSeconds) + " ago" }
+        let age = status.backup.map {
+            TransferText.span(seconds: $0.ageSeconds.magnitude)
+                + ($0.ageSeconds < 0 ? " in the future" : " ago")
+        }
         lines.append("last backup: " + (age ?? "never; see holdfast help backup"))
         if let version = status.clusterVersion {
             let advice = "; all nodes support \(version.supported), see holdfast help upgrade"

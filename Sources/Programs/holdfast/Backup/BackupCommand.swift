@@ -1,5 +1,6 @@
 import Backup
 import FileClient
+import Formats
 import IORuntime
 import Node
 import Primitives
@@ -73,7 +74,11 @@ struct BackupCommand {
             for name in try await repository.backupNames() {
                 do throws(BackupError) {
                     let backup = try await repository.backup(named: name)
-                    OutputLine.write("\(name)  \(TransferText.size(backup.sizeBytes))")
+                    // Names keep ascending after a clock that was ahead is corrected.
+                    let note =
+                        backup.time == backup.position
+                        ? "" : "  made at \(ISOTime.textInSeconds(backup.time))"
+                    OutputLine.write("\(name)  \(TransferText.size(backup.sizeBytes))\(note)")
                 } catch {
                     guard case .damaged = error else { throw error }
                     OutputLine.write("\(name)  damaged")
