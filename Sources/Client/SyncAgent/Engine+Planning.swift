@@ -165,6 +165,9 @@ extension Engine {
                 if step.operation == .download(keepsLocal: false), entry.local != nil {
                     try self.folder.trashLimit.admit(entry)
                 }
+                if step.operation == .upload || step.operation == .download(keepsLocal: true) {
+                    try self.folder.checkNotFormerlyIgnored(entry, at: path)
+                }
                 if case .download = action { try self.reserve(for: entry, from: &freeBytes) }
                 return Work(
                     entry: entry, operation: step.operation, action: action, path: path,

@@ -54,8 +54,6 @@ final class Engine {
     var hasScannedAll = false
     private var nextFullScan: Instant
     private var nextExpiry = Instant(nanoseconds: 0)
-    /// Whether a formerly ignored file may have been in the folder since the last full scan.
-    private var needsFormerRules = false
     private var fullScanDuration = Duration.zero
     /// The state of the ignore file when it was last read, or `nil` if it must be read.
     private var ignoreFile: EntryStatus??
@@ -115,11 +113,10 @@ final class Engine {
         let requests = round.arrivals.requests
         try onFolder { () throws(FileError) in
             self.folder.trashLimit.measure(freeBytes: try self.folder.tree.freeBytes())
-            // This comes first, so that it doesn't cover what this round changes.
-            guard requests.decision == .confirm else { return }
-            try self.folder.former.clear()
-            self.folder.trashLimit.isWaived = true
         }
+        if requests.decision == .confirm { self.folder.trashLimit.isWaived = true }
+        // This comes first, so that it doesn't cover what this round changes.
+        for path in requests.uploads { self.folder.former.rules.confirm(path) }
         for result in round.arrivals.results { self.finish(result) }
         self.holdUploadsOverQuota()
         if let pull = round.pull { try self.apply(pull) }
@@ -229,12 +226,17 @@ final class Engine {
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
         if isFull { self.hasScannedAll = true }
         let errors = self.scanner.skipped.values.flatMap { $0.values.map(\.error) }
-        // A held file may be missing for a moment while an editor saves it.
-        self.needsFormerRules =
-            errors.contains(.noLongerIgnored) || (self.needsFormerRules && !isFull)
-            || self.scanner.skipped.values.contains { $0[[]] != nil }
-        if hasRules, !self.needsFormerRules, !self.scanner.isDirty {
-            try onFolder { () throws(FileError) in try self.folder.former.clear() }
+        let isAllReadable = self.scanner.skipped.values.allSatisfy { $0[[]] == nil }
+        if hasRules, isAllReadable, !self.scanner.isDirty {
+            self.folder.former.rules.prune(under: self.trees.rules) { path in
+                [Side.local, .remote].contains { side in
+                    path.splitBytes(separator: "/").reduce(EntryID?.some(.root)) { folder, name in
+                        folder.flatMap {
+                            self.trees.entry(at: Place($0, String(name)), on: side)?.id
+                        }
+                    } != nil
+                }
+            }
         }
         if !errors.contains(.setAside) { self.trees.position.wasRevoked = false }
         self.status.isWatching = self.scanner.isWatching || !self.isContinuous
@@ -252,8 +254,10 @@ final class Engine {
         }
         var patterns: [UInt8] = []
         let remote = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
+        // The lookups ignore case, so they also find a file that was renamed to another case.
+        let isRenamed = entry?.local.map { $0.place.name != SyncRules.ignoreFile } == true
         let isBeingSaved =
-            status == nil ? remote?.localStamp != nil : tree.isOpenForWriting(path)
+            status == nil ? remote?.localStamp != nil && !isRenamed : tree.isOpenForWriting(path)
         if isBeingSaved, self.ignoreFile != nil { return false }
         if status?.kind == .file {
             do {
@@ -291,13 +295,18 @@ final class Engine {
         _ setup: Setup
     ) throws(SyncError) -> (store: any OrderedStore, trees: SyncTrees) {
         let directory = "\(setup.options.folder)/\(StatePath.store)"
+        var unsupportedVersion: Int?
         do throws(StoreError) {
             let store = try setup.stores.open(directory, SyncTrees.storeOptions)
-            do { return (store, try SyncTrees(store)) } catch {
+            do throws(StoreError) {
+                unsupportedVersion = try SyncTrees.unsupportedVersion(in: store)
+                return (store, try SyncTrees(store))
+            } catch {
                 store.close()
                 throw error
             }
         } catch .corrupt(let detail) {
+            if let unsupportedVersion { throw .unsupportedState(version: unsupportedVersion) }
             try onFolder { () throws(FileError) in try setup.environment.files.removeTree(directory)
             }
             throw .outdatedState(reason: "the sync state is corrupt (\(detail))")

@@ -8,36 +8,36 @@ struct FormerRulesFile {
     private struct Line: Codable {
         let prefix: String
         let formerPrefix: String
-        let hexPatterns: String
+        let hexPatterns: String?
     }
 
-    var rules = FormerRules()
+    var rules: FormerRules
+    private var saved: FormerRules
     private let file: JSONFile<Line>
-    private var savedCount: Int
 
     init(_ tree: any FolderTree) throws(FileError) {
         self.file = JSONFile(tree: tree, path: StatePath.formerRules)
-        for line in try self.file.read() {
-            let rules = SyncRules(patterns: Hex.decode(line.hexPatterns) ?? [])
-            self.rules.add((line.prefix, line.formerPrefix, rules))
-        }
-        self.savedCount = self.rules.records.count
-        if self.savedCount > 0 { try tree.sync([self.file.path]) }
+        try self.file.finishReplacing()
+        self.rules = FormerRules(
+            try self.file.read().map { line in
+                FormerRules.Record(
+                    line.hexPatterns.map { SyncRules(patterns: Hex.decode($0) ?? []) },
+                    at: Array(line.prefix.utf8), formerly: Array(line.formerPrefix.utf8))
+            })
+        self.saved = self.rules
+        if !self.rules.records.isEmpty { try tree.sync([self.file.path]) }
     }
 
-    /// Makes the new records durable.
+    /// Makes the records durable, if they have changed.
     mutating func save() throws(FileError) {
-        guard self.savedCount < self.rules.records.count else { return }
-        for (prefix, former, rules) in self.rules.records[self.savedCount...] {
-            try self.file.append(
-                Line(prefix: prefix, formerPrefix: former, hexPatterns: Hex.encode(rules.patterns)))
-        }
-        try self.file.tree.sync([self.file.path])
-        self.savedCount = self.rules.records.count
-    }
-
-    mutating func clear() throws(FileError) {
-        if !self.rules.records.isEmpty { try self.file.remove() }
-        (self.rules, self.savedCount) = (FormerRules(), 0)
+        guard self.saved != self.rules else { return }
+        try self.file.replace(
+            with: self.rules.records.map { record in
+                Line(
+                    prefix: String(decoding: record.prefix, as: UTF8.self),
+                    formerPrefix: String(decoding: record.formerPrefix, as: UTF8.self),
+                    hexPatterns: record.rules.map { Hex.encode($0.patterns) })
+            })
+        self.saved = self.rules
     }
 }

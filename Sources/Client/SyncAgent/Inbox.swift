@@ -9,6 +9,8 @@ struct Requests: Equatable, Sendable {
     enum Decision { case confirm, restore }
 
     var decision: Decision?
+    /// The paths at and below which formerly ignored files may be uploaded.
+    var uploads: [String] = []
     var verifies = false
 }
 

@@ -43,7 +43,8 @@ struct ItemError: Error, Equatable, Sendable {
     static let noLongerIgnored = ItemError(
         code: "no-longer-ignored",
         message: "it was ignored until its folder or .holdfastignore changed on the server; "
-            + "run holdfast sync confirm to upload it")
+            + "list it in .holdfastignore again to keep it private, "
+            + "or run holdfast sync confirm --upload PATH")
     static let awaitsTrash = ItemError(
         code: "waiting", message: "it is waiting for space in the local trash")
     static let localTrashFull = ItemError(

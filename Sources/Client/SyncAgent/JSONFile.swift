@@ -30,6 +30,25 @@ struct JSONFile<Value: Codable> {
         try file.write([UInt8(ascii: "\n")] + line, at: file.sizeBytes())
     }
 
+    private var draft: Self { Self(tree: self.tree, path: self.path + ".new".utf8) }
+
+    /// Replaces all values durably. After a crash, call `finishReplacing` before `read`.
+    func replace(with values: [Value]) throws(FileError) {
+        try self.finishReplacing()
+        for value in values { try self.draft.append(value) }
+        try self.tree.sync([self.draft.path])
+        try self.remove()
+        try self.finishReplacing()
+        try self.tree.sync([self.path, self.draft.path])
+    }
+
+    func finishReplacing() throws(FileError) {
+        guard try self.tree.status(self.draft.path) != nil else { return }
+        do { try self.tree.rename(self.draft.path, to: self.path) } catch .exists {
+            try self.draft.remove()
+        }
+    }
+
     func remove() throws(FileError) {
         do { try self.tree.remove(self.path) } catch .notFound {}
     }

@@ -65,10 +65,15 @@ final class LocalFolder {
     /// Keeps the current rules as former ones if the agent is about to change the ignore file.
     func willChange(_ path: String) throws(FileError) {
         if FoldedName.of(path).elementsEqual(SyncRules.ignoreFile.utf8) {
-            self.former.rules.add(("", "", self.trees.rules))
+            self.former.rules.add(.init(self.trees.rules))
             self.unscanned.append(Place(.root, path))
         }
         try self.former.save()
+    }
+
+    /// Another user can plant a file at a formerly ignored path, and wait for it to be overwritten.
+    func checkNotFormerlyIgnored(_ entry: Entry, at path: String) throws(ItemError) {
+        if self.former.rules.ignores(path, isFolder: entry.isFolder) { throw .noLongerIgnored }
     }
 
     func didChange(_ path: [UInt8]) { self.unflushed.append(path) }
@@ -98,6 +103,8 @@ final class LocalFolder {
 
     func move(_ entry: Entry, to place: Place, isAside: Bool) throws(ItemError) {
         let (from, to) = (try self.path(of: entry), try self.path(to: place))
+        // Under another name, an edit that is held would be uploaded.
+        try self.checkNotFormerlyIgnored(entry, at: from)
         if entry.isFolder { self.former.rules.move(from, to: to, under: self.trees.rules) }
         try onItem { () throws(FileError) in
             for path in [from, to] { try self.willChange(path) }

@@ -11,7 +11,7 @@ extension Scanner {
         var missing = Dictionary(zip(names, listing.known)) { first, _ in first }
         var arrivals: [(place: Place, status: EntryStatus)] = []
         let isDeepest = path.utf8.count { $0 == UInt8(ascii: "/") } >= Self.maxDepth
-        let (rules, formerRules) = (self.trees.rules, self.folder.former.rules)
+        let rules = self.trees.rules
         for item in listing.found {
             let place = Place(folder, String(decoding: item.name, as: UTF8.self))
             let itemPath = path.isEmpty ? place.name : "\(path)/\(place.name)"
@@ -31,7 +31,7 @@ extension Scanner {
                 if entry.isFolder, self.mustDescend(into: entry.id, at: itemPath, scope) {
                     self.work.append((entry.id, .subtree))
                 }
-            } else if formerRules.ignores(itemPath, isFolder: isFolder) {
+            } else if self.folder.former.rules.ignores(itemPath, isFolder: isFolder) {
                 self.skip(item.name, in: folder, item.status, .noLongerIgnored)
             } else if !SyncRules.isValid(name: place.name) || Array(place.name.utf8) != item.name {
                 self.skip(item.name, in: folder, item.status, .invalidName)

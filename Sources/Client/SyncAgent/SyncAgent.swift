@@ -64,9 +64,14 @@ package final class SyncAgent: Sendable {
 
     package var status: SyncStatus { self.setup.inbox.status }
 
-    /// Lets through what is held: a large number of deletions, files that are no longer ignored,
-    /// and changes for which the local trash has no space.
+    /// Lets through what is held: a large number of deletions, and changes for which the local
+    /// trash has no space.
     package func confirm() { self.setup.inbox.request { $0.decision = .confirm } }
+
+    /// Uploads the formerly ignored files at or below `path`, which is relative to the folder.
+    package func confirmUpload(_ path: String) {
+        self.setup.inbox.request { $0.uploads.append(path) }
+    }
 
     /// Downloads the files whose deletion is held again.
     package func restoreDeletions() { self.setup.inbox.request { $0.decision = .restore } }

@@ -16,6 +16,8 @@ package enum SyncError: Error, Equatable, Sendable {
     case revoked(remotePath: String)
     /// The agent's copy of the remote tree is wrong. It merges both sides again.
     case outdatedState(reason: String)
+    /// Another release wrote the state, which is left as it is.
+    case unsupportedState(version: Int)
     case remote(FileClientError)
     case file(FileError)
     case state(StoreError)
@@ -34,6 +36,9 @@ extension SyncError: CustomStringConvertible {
             "\(path) was deleted, or you can no longer view it; sync resumes if it comes back"
         case .revoked(let path):
             "you no longer have access to \(path); any unsent edits are in the folder Unsynced"
+        case .unsupportedState(let version):
+            "the sync state has unsupported format version \(version); use the holdfast release "
+                + "that wrote it, or run 'holdfast sync remove' and sync the folder again"
         case .outdatedState(let reason): "\(reason); comparing all files again"
         case .remote(.retriesExhausted(_, let edge, let last, let reason, let attempts)):
             FileClientError.retriesExhausted(

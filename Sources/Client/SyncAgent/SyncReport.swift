@@ -92,10 +92,10 @@ package struct SyncReport: Codable, Equatable, Sendable {
         return report
     }
 
-    /// Whether anything waits for `sync confirm`.
+    /// Whether anything waits for `sync confirm` without `--upload`.
     package var awaitsConfirmation: Bool {
-        let codes = [ItemError.noLongerIgnored.code, ItemError.localTrashFull.code]
-        return self.heldDeletions > 0 || self.problems.contains { codes.contains($0.code) }
+        self.heldDeletions > 0
+            || self.problems.contains { $0.code == ItemError.localTrashFull.code }
     }
 
     /// The state in one line.

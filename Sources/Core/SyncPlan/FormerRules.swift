@@ -1,54 +1,87 @@
-import Primitives
-
 /// What was ignored before the agent changed the ignore file or moved a folder. Another user may
-/// have caused that, so such files are uploaded only once the user confirms.
-package struct FormerRules: Sendable {
-    /// Beyond this many records, every path counts as formerly ignored.
+/// have caused that, so such files, even future ones, are uploaded only once the user confirms.
+package struct FormerRules: Equatable, Sendable {
+    /// Beyond this many records with rules, every path counts as formerly ignored.
     package static let maxRecords = 64
 
     /// Says that `rules` once applied to what is now below `prefix`, at `formerPrefix`. A prefix is
     /// empty or ends with a slash.
-    package typealias Record = (prefix: String, formerPrefix: String, rules: SyncRules)
+    package struct Record: Equatable, Sendable {
+        package let prefix: [UInt8]
+        package let formerPrefix: [UInt8]
+        /// `nil` for a confirmation, which exempts `prefix` from all earlier records.
+        package let rules: SyncRules?
 
-    /// They are only added to, so it does no harm to record a change that then fails.
-    package private(set) var records: [Record] = []
-
-    package init() {}
-
-    package mutating func add(_ new: Record) {
-        let isKnown = self.records.contains {
-            $0.prefix.utf8.elementsEqual(new.prefix.utf8) && $0.rules.patterns == new.rules.patterns
-                && $0.formerPrefix.utf8.elementsEqual(new.formerPrefix.utf8)
+        package init(_ rules: SyncRules?, at prefix: [UInt8] = [], formerly: [UInt8] = []) {
+            (self.rules, self.prefix, self.formerPrefix) = (rules, prefix, formerly)
         }
-        if !isKnown, self.records.count <= Self.maxRecords { self.records.append(new) }
+
+        fileprivate func formerPath(of path: [UInt8]) -> [UInt8]? {
+            path.starts(with: self.prefix) ? self.formerPrefix + path[self.prefix.count...] : nil
+        }
+    }
+
+    /// Oldest first. It does no harm to record a change that then fails.
+    package private(set) var records: [Record]
+
+    package init(_ records: [Record] = []) { self.records = records }
+
+    private var isFull: Bool { self.records.count { $0.rules != nil } > Self.maxRecords }
+
+    package mutating func add(_ record: Record) {
+        guard !self.isFull || record.rules == nil else {
+            return self.records.removeAll { $0.rules == nil }
+        }
+        self.records = self.records.filter { $0 != record } + [record]
+    }
+
+    /// Records the user's confirmation for a file or folder. The empty path is the whole folder.
+    package mutating func confirm(_ path: String) {
+        if path.isEmpty { self.records = [] } else { self.add(Record(nil, at: Self.prefix(path))) }
     }
 
     /// Lets the records follow a folder.
     ///
     /// - Parameter rules: The current rules, or `nil` if the user has moved the folder.
     package mutating func move(_ from: String, to: String, under rules: SyncRules?) {
-        let (from, to) = (from + "/", to + "/")
-        let current: [Record] = rules.map { [("", "", $0)] } ?? []
-        for record in self.records + current where record.rules.hasAnchoredPatterns {
-            if let former = Self.replacing(record.prefix, with: record.formerPrefix, in: from) {
-                self.add((to, former, record.rules))
-            } else if let prefix = Self.replacing(from, with: to, in: record.prefix) {
-                self.add((prefix, record.formerPrefix, record.rules))
+        let (from, to) = (Self.prefix(from), Self.prefix(to))
+        for record in self.records + [Record(rules)] {
+            guard let rules = record.rules else { continue }
+            if let former = record.formerPath(of: from) {
+                if rules.ignored.isSame(below: former, and: to) { continue }
+                self.add(Record(rules, at: to, formerly: former))
+            } else if record.prefix.starts(with: from) {
+                let prefix = to + record.prefix[from.count...]
+                self.add(Record(rules, at: prefix, formerly: record.formerPrefix))
             }
         }
     }
 
-    /// Returns whether the last component of `path` was ignored.
-    package func ignores(_ path: String, isFolder: Bool) -> Bool {
-        self.records.count > Self.maxRecords
-            || self.records.contains { record in
-                Self.replacing(record.prefix, with: record.formerPrefix, in: path)
-                    .map { record.rules.ignores($0, isFolder: isFolder) } == true
-            }
+    /// Drops the records whose folder is gone, or whose rules apply again.
+    package mutating func prune(under current: SyncRules, exists: (_ folder: String) -> Bool) {
+        guard !self.isFull else { return }
+        self.records.removeAll { record in
+            guard let rules = record.rules else { return false }
+            return !exists(String(decoding: record.prefix.dropLast(), as: UTF8.self))
+                || (record.prefix == record.formerPrefix && current.ignored.covers(rules.ignored))
+        }
+        self.records = Array(self.records.drop { $0.rules == nil })
     }
 
-    private static func replacing(_ prefix: String, with new: String, in path: String) -> String? {
-        guard path.hasBytePrefix(prefix) else { return nil }
-        return new + String(decoding: path.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
+    /// Returns whether `path`, or a folder above it, was ignored.
+    package func ignores(_ path: String, isFolder: Bool) -> Bool {
+        guard !self.records.isEmpty else { return false }
+        let path = Self.prefix(path)
+        for record in self.records.reversed() {
+            guard let former = record.formerPath(of: path) else { continue }
+            guard let rules = record.rules else { return false }
+            for end in record.formerPrefix.count..<former.count where former[end] == path.last {
+                let part = String(decoding: former[..<end], as: UTF8.self)
+                if rules.ignores(part, isFolder: isFolder || end < former.count - 1) { return true }
+            }
+        }
+        return self.isFull
     }
+
+    private static func prefix(_ path: String) -> [UInt8] { Array("\(path)/".utf8) }
 }

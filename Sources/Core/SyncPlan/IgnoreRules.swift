@@ -78,6 +78,31 @@ package struct IgnoreRules: Sendable, Equatable {
         return last?.isNegated == false
     }
 
+    /// Returns whether these rules only add to what `other` ignores. It may miss such a case.
+    func covers(_ other: IgnoreRules) -> Bool {
+        var rest = other.rules[...]
+        for rule in self.rules {
+            if rule == rest.first { rest.removeFirst() } else if rule.isNegated { return false }
+        }
+        return rest.isEmpty
+    }
+
+    /// Returns whether two folders match the same beginnings of all patterns, so that the same
+    /// names are ignored below both.
+    func isSame(below first: [UInt8], and second: [UInt8]) -> Bool {
+        let folders = [first, second].map { $0.split(separator: Self.slash)[...] }
+        return self.rules.allSatisfy { rule in
+            guard case .path(let steps) = rule.pattern else { return true }
+            // The work is quadratic in the steps.
+            guard steps.count <= 64 else { return false }
+            return steps.indices.allSatisfy { count in
+                let start = Array(steps[..<count])
+                return Self.matches(start, folders[0], by: Self.matches)
+                    == Self.matches(start, folders[1], by: Self.matches)
+            }
+        }
+    }
+
     private static func matches(_ pattern: NamePattern, _ name: ArraySlice<UInt8>) -> Bool {
         Self.matches(pattern, name) { $0.contains($1) }
     }

@@ -17,7 +17,7 @@ package struct SyncRules: Equatable, Sendable {
 
     package let patterns: [UInt8]
     let excludedPaths: [String]
-    private let ignored: IgnoreRules
+    let ignored: IgnoreRules
     private let excludedKeys: Set<[UInt8]>
 
     /// Creates the rules.
@@ -34,8 +34,6 @@ package struct SyncRules: Equatable, Sendable {
                 FoldedName.of($0.splitBytes(separator: "/").joined(separator: "/"))
             })
     }
-
-    var hasAnchoredPatterns: Bool { self.ignored.hasAnchoredPatterns }
 
     /// Whether moving a folder can change which of its contents are synced.
     package var dependOnFolders: Bool {

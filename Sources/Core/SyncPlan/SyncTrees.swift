@@ -44,6 +44,15 @@ package final class SyncTrees {
         let side: Side
     }
 
+    /// Returns the format version of the state in `store` if this program can't read that version.
+    package static func unsupportedVersion(in store: any OrderedStore) throws(StoreError) -> Int? {
+        guard let bytes = try store.get(Format.family, Format.key(.header)) else { return nil }
+        do throws(FormatError) { _ = try Format.header(bytes) } catch {
+            if case .unknownVersion(let version) = error { return version }
+        }
+        return nil
+    }
+
     /// Loads the pending changes from `store`, which must have been opened with `storeOptions`.
     package init(_ store: any OrderedStore) throws(StoreError) {
         self.store = store

@@ -58,6 +58,15 @@ struct SyncTreesTests {
         return rows
     }
 
+    @Test func `an unsupported format version is recognized`() throws {
+        _ = try self.committedTrees()
+        #expect(try SyncTrees.unsupportedVersion(in: self.store) == nil)
+        var batch = WriteBatch()
+        batch.put(SyncTrees.storeOptions.families[0], [0], [99])
+        try self.store.write(batch, .synced)
+        #expect(try SyncTrees.unsupportedVersion(in: self.store) == 99)
+    }
+
     @Test func `each side keeps its own spelling of a name`() throws {
         let trees = try SyncTrees(self.store)
         trees.position.number = 1

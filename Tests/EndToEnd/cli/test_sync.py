@@ -128,7 +128,8 @@ def test_renaming_its_folder_elsewhere_does_not_upload_an_ignored_file(laptop):
     shutil.rmtree(laptop / ".holdfast/state")
     assert "sync confirm" in laptop.sync(status=FAILED)
     assert remote_paths(laptop) == {".holdfastignore"}
-    laptop.run("sync", "confirm")
+    assert "keep it private" in laptop.stderr(FAILED, "sync", "confirm", laptop.folder)
+    laptop.start(state="incomplete").run("sync", "confirm", "--upload", "folder/open/secrets.env")
     assert "open/secrets.env" in remote_paths(laptop)
 
 
@@ -302,7 +303,7 @@ def test_another_device_cant_upload_or_replace_an_ignored_file(laptop, desktop):
         desktop.sync()
         assert "sync confirm" in laptop.sync(status=FAILED)
         assert "secret" not in remote_paths(laptop)
-    laptop.run("sync", "confirm", laptop.folder)
+    laptop.run("sync", "confirm", "--upload", laptop.folder)
     assert "secret" in remote_paths(laptop)
 
 

@@ -91,7 +91,8 @@ struct SyncSafetyTests {
     }
 
     enum Attack: CaseIterable {
-        case rename, moveTwice, editRules, deleteRules, renameRules, renameAndDeleteRules
+        case rename, moveTwice, editRules, deleteRules, renameRules, changeCase,
+            renameAndDeleteRules
 
         /// Returns the secret's new path.
         func run(_ story: SyncStory) async throws -> String {
@@ -107,6 +108,7 @@ struct SyncSafetyTests {
             case .editRules: try await story.put(".holdfastignore", "none")
             case .deleteRules: try await story.send("DELETE", story.file(".holdfastignore"))
             case .renameRules: try await story.move(".holdfastignore", to: "rules")
+            case .changeCase: try await story.move(".holdfastignore", to: ".HoldfastIgnore")
             case .renameAndDeleteRules:
                 _ = try await Self.deleteRules.run(story)
                 await story.sync()
@@ -131,8 +133,42 @@ struct SyncSafetyTests {
             #expect(await story.sync() == ["\(path): no-longer-ignored"])
             try story.write(path + "-new", "not secret")
             #expect(await story.sync() == ["\(path): no-longer-ignored"])
-            #expect(await story.sync(confirms: true) == [])
+            #expect(await story.sync(confirms: true) == ["\(path): no-longer-ignored"])
+            #expect(await story.sync(uploads: path) == [])
             _ = try await story.file(path)
+        }
+    }
+
+    @Test func `a held file that leaves and comes back is still held`() throws {
+        try SyncStory.run { story in
+            try await Self.hideSecret(story)
+            let path = try await Attack.editRules.run(story)
+            await story.sync()
+            try story.tree.remove(Array(path.utf8))
+            #expect(await story.sync() == [])
+            try await story.move("app", to: "open")
+            await story.sync()
+            try story.write("open/config/secret", "mine")
+            #expect(await story.sync() == ["open/config/secret: no-longer-ignored"])
+        }
+    }
+
+    @Test func `a secret is held even if it is written later, or over a decoy`() throws {
+        try SyncStory.run { story in
+            for rules in ["*.env", "none"] {
+                try await story.put(".holdfastignore", rules)
+                await story.sync()
+            }
+            try await story.put("decoy.env", "")
+            #expect(await story.sync() == [])
+            for path in ["decoy.env", "later.env"] { try story.write(path, "mine") }
+            let held = ["decoy.env: no-longer-ignored", "later.env: no-longer-ignored"]
+            #expect(await story.sync()?.sorted() == held)
+            try await story.move("decoy.env", to: "open")
+            #expect(await story.sync()?.sorted() == held)
+            #expect(await story.sync(uploads: "later.env") == [held[0]])
+            try story.write("later.env", "edited")
+            #expect(await story.sync() == [held[0]])
         }
     }
 
@@ -174,6 +210,7 @@ struct SyncSafetyTests {
                         ".holdfastignore: app/config/secret", "app/config/public: old",
                     ], "\(step)")
                 try story.tree.remove(Array("open/config/secret".utf8))
+                await story.sync(uploads: "")
                 try await story.send("DELETE", story.file("open"))
                 let trash = try story.trash
                 for item in trash.oldestFirst { try trash.remove(item.id) }

@@ -56,7 +56,7 @@ final class SyncStory: @unchecked Sendable {
 
     /// Makes a pass in a new agent. Returns its problems as `PATH: CODE`, or `nil` if it failed.
     @discardableResult
-    func sync(confirms: Bool = false) async -> [String]? {
+    func sync(confirms: Bool = false, uploads path: String? = nil) async -> [String]? {
         let edge = EdgeAddress(SimulatedClient.edge(of: self.ada.cluster.machines[0]))
         let login = FileClientOptions(edges: [edge], .session(Redacted(self.ada.token ?? "")))
         let status = await self.ada.cluster.run(on: self.laptop, timeout: .seconds(20)) {
@@ -67,6 +67,7 @@ final class SyncStory: @unchecked Sendable {
                 process, loop: process.loops[0], client: client,
                 stores: SimulatedStoreFactory(self.laptop), options: self.options)
             if confirms { agent.confirm() }
+            if let path { agent.confirmUpload(path) }
             return await agent.runOnce()
         }
         guard let status, [.upToDate, .incomplete].contains(status.state) else { return nil }

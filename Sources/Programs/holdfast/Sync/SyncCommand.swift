@@ -28,6 +28,8 @@ struct SyncCommand {
                                  --upload-limit RATE, --download-limit RATE
               pause, resume      suspend or continue syncing
               confirm, restore   let held changes through, or undo held deletions
+              confirm --upload PATH
+                                 upload formerly ignored files at or below PATH
               trash              list or restore what sync has deleted or replaced here
               resolve PATH --keep current|copy
                                  resolve the conflicts of a file, or all in a folder
@@ -38,7 +40,7 @@ struct SyncCommand {
             """,
         verbs: Verb.allCases.map(\.rawValue),
         parser: ClientCommand.parser(
-            flags: ["once", "quiet", "json", "yes"], values: ["keep"],
+            flags: ["once", "quiet", "json", "yes", "upload"], values: ["keep"],
             lists: ["exclude", "include"], operands: 1...3, operandName: "FOLDER or COMMAND"),
         loopCount: { _ in 2 },
         run: { options, environment async throws(CommandError) in
@@ -46,14 +48,11 @@ struct SyncCommand {
         })
 
     static let topic = """
-        Settings of holdfast sync, sync install and sync set. They are saved with the
-        folder, and a running sync applies them at once.
-
+        Settings of sync, sync install and sync set are saved, and apply at once:
           --exclude PATH         keep PATH, relative to FOLDER, only on the server. The
                                  local copy is deleted once it has been uploaded
           --include PATH         sync an excluded path again
-          --upload-limit RATE    bytes per second, such as 500K or 2M, or off
-          --download-limit RATE
+          --upload-limit RATE, --download-limit RATE   bytes per second (500K), or off
 
         FOLDER/.holdfastignore lists files that are never synced, in gitignore syntax.
 
@@ -65,7 +64,6 @@ struct SyncCommand {
         you run sync confirm or sync restore.
 
         What sync deletes or replaces on this device is kept for 7 days:
-
           sync trash [list] [PATH] [--json]  list time (UTC), size, ID and path
           sync trash restore PATH|ID         put files back, without overwriting any
           sync trash empty [PATH] --yes      delete them permanently
@@ -112,12 +110,13 @@ struct SyncCommand {
             case .trash where self.action == "empty": (["yes"], 0...1)
             case .status, .list, .trash: (["json"], 0...1)
             case .pause, .resume: ([], 0...1)
+            case .confirm where options.flag("upload"): (["quiet", "upload"], 1...1)
             case .confirm, .restore: (["quiet"], 0...1)
             case .resolve: (["keep"], 1...1)
             case .remove: ([], 1...1)
             }
         let form = "sync \(self.verb?.rawValue ?? "FOLDER")"
-        for name in Self.settingNames + ["once", "quiet", "json", "keep", "yes"]
+        for name in Self.settingNames + ["once", "quiet", "json", "keep", "yes", "upload"]
         where options.isGiven(name) && !allowed.contains(name) {
             throw .usage("option '--\(name)' cannot be used with \(form)")
         }
@@ -160,6 +159,11 @@ struct SyncCommand {
                     ErrorLine.note("no process is syncing it; start one with holdfast sync FOLDER")
                 }
             }
+        case .confirm where self.options.flag("upload"):
+            let folder = try await self.selectedFolder()
+            let names = await self.registry.resolve(self.operands[0]).splitBytes(separator: "/")
+            let inner = names.dropFirst(folder.path.splitBytes(separator: "/").count)
+            return try await self.pass(.upload(inner.joined(separator: "/")), folder)
         case .confirm: return try await self.pass(.confirm, try await self.holdingFolder())
         case .restore: return try await self.pass(.restore, try await self.holdingFolder())
         case .trash: return try await self.runTrash(self.action ?? "list")

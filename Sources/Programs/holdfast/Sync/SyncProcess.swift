@@ -168,6 +168,7 @@ extension SyncAgent {
         case .status, .reload: break
         case .verify: self.verify()
         case .confirm: self.confirm()
+        case .upload(let path): self.confirmUpload(path)
         case .restore: self.restoreDeletions()
         }
     }

@@ -125,11 +125,9 @@ final class SimulatedDevice: @unchecked Sendable {
             self.shownStatus = self.statusText
             self.simulator.note(self.machine.name, "status: \(self.shownStatus)")
         }
-        if status.problems.contains(where: {
-            ["no-longer-ignored", "local-trash-full"].contains($0.code)
-        }) {
-            return agent.confirm()
-        }
+        let codes = status.problems.map(\.code)
+        if codes.contains("no-longer-ignored") { agent.confirmUpload("") }
+        if codes.contains("local-trash-full") { return agent.confirm() }
         guard status.heldDeletions > 0 else { return }
         let confirms = self.scenario.hasOneWriter || self.random.chance(0.5)
         self.simulator.note(self.machine.name, "user \(confirms ? "confirms" : "restores")")
