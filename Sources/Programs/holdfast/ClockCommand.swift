@@ -13,7 +13,7 @@ enum ClockCommand {
             Trash, old versions and deleted data age only while the cluster runs, so a wrong
             date deletes nothing. Check the date on the nodes before you use this command.
 
-              advance          count downtime as age, and permanently delete what is then due
+              advance          count downtime as age, and permanently delete what is due
               accept           use the nodes' date although it is far behind the log
 
               --last DURATION  how far back downtime counts, such as 30d

@@ -127,7 +127,10 @@ enum TrashCommand {
                 return ExitStatus.success
             }
         }
-        if isEmpty { ErrorLine.note("nothing\(text.map { " from \($0)" } ?? "") is in the trash") }
+        if isEmpty { ErrorLine.note("nothing from \(text ?? "your own drive") is in the trash") }
+        if text == nil, !isJSON {
+            ErrorLine.note("for a team drive or a shared folder, run holdfast trash list PATH")
+        }
         return isWritten ? ExitStatus.success : ExitStatus.failure
     }
 

@@ -17,6 +17,12 @@ def test_versions_are_listed_restored_and_deleted(ada, plan):
     assert old["version"] not in [line["version"] for line in ada.json("versions", plan)]
 
 
+def test_a_rename_keeps_the_date_of_the_current_version(ada, plan):
+    uploaded = ada.json("versions", plan)[0]["lastModified"]
+    ada.run("mv", plan, f"{plan}2")
+    assert ada.json("versions", f"{plan}2")[0]["lastModified"] == uploaded
+
+
 def test_versions_explains_what_it_cannot_do(ada, notes, plan):
     assert "--version ID" in ada.stderr(FAILED, "versions", "restore", plan)
     assert "no such version" in ada.stderr(NOT_FOUND, "versions", "restore", plan, "--version", "abc")

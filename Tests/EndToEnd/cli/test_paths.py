@@ -147,7 +147,7 @@ def test_no_command_takes_a_mistyped_word_for_an_empty_result(ada, notes):
         "audit", "rewind", "search a --in", "team", "user", "key", "cache", "scrub", "backup", "slots", "layout", "node",
         "upgrade", "log-level", "completion", "help", "export", "verify", "sync", "sync status")]
     assert [command for command in commands if ada.attempt(*command.split()).returncode == 0] == []
-    assert "nothing is in the trash" in ada.stderr(0, "trash", "list")
+    assert "trash list PATH" in ada.stderr(0, "trash", "list")
     ada.run("sync", "folder", notes, "--once")
     ada.stderr(NOT_FOUND, "sync", "resolve", "folder/lsit", "--keep", "copy")
     ada.stderr(NOT_FOUND, "sync", "trash", "folder/lsit")

@@ -290,6 +290,15 @@ def test_shared_by_me_counts_links_and_can_delete_one(ada, user, trip):
     expect(row.get_by_role("gridcell", name="1 link", exact=True)).to_be_visible()
 
 
+def test_the_url_of_a_new_link_is_in_view_on_a_small_screen(ada, trip):
+    ada.open_sharing("trip")
+    ada.page.set_viewport_size({"width": 360, "height": 560})
+    ada.press("Create link")
+    ada.press("Create")
+    expect(ada.button("Edit “Untitled link”")).to_be_visible()
+    expect(ada.page.get_by_role("textbox", name="Link URL")).to_be_in_viewport(ratio=1)
+
+
 def test_no_link_can_be_copied_while_its_settings_are_unsaved(ada, user, trip):
     ada.open_sharing("trip")
     ada.create_link("public")

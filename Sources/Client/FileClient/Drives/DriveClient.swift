@@ -198,7 +198,7 @@ package struct DriveClient: Sendable {
         guard let version = file.version else { return older }
         let present = RemoteVersion(
             key: key, version: version, isLatest: true, isDeleted: false,
-            sizeBytes: file.sizeBytes, lastModified: file.updated)
+            sizeBytes: file.sizeBytes, lastModified: file.uploaded ?? file.updated)
         return [present] + older
     }
 

@@ -20,6 +20,8 @@ package struct DriveFile: Equatable, Sendable {
     package let owner: String
     /// The time of the last change, as formatted by the edge: `2026-01-31T12:00:00.000Z`.
     package let updated: String
+    /// When the current version was stored, in the same format, or `nil` for a folder.
+    let uploaded: String?
     /// Whether the item or one of its ancestors is in the trash.
     package let isDeleted: Bool
     /// A file's current version, or `nil` for a folder.
@@ -43,6 +45,7 @@ package struct DriveFile: Equatable, Sendable {
         self.fileCount = self.isFolder ? Self.count(value["files"]) : 1
         self.folderCount = Self.count(value["folders"])
         self.owner = value["owner"]?.text ?? ""
+        self.uploaded = value["uploaded_at"]?.text
         self.updated = value["updated_at"]?.text ?? ""
         self.isDeleted = value["status"]?.text == "deleted"
         self.version = value["version_id"]?.text

@@ -128,6 +128,7 @@ export class LinksSection {
     async #create(options) {
         this.#showURL(await createLink(this.#file, options));
         await this.load();
+        this.#new.scrollIntoView({block: "nearest"});
     }
 
     async #copy(link, name) {
