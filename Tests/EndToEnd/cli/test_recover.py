@@ -27,7 +27,7 @@ class Operator:
         self.env = {
             "HOME": home, "PATH": f"{home}:{os.environ['PATH']}", "DATA": self.data, "IDENTITY": self.identity,
             "KEYS": shutil.copy(self.identity / "master.keys", home), "BACKUP": home / "backup", "EXPORT": self.export,
-            "NEW": home / "new", "URL": f"http://127.0.0.1:{self.port + 1}"}
+            "CLUSTER": cluster.directory, "NEW": home / "new", "URL": f"http://127.0.0.1:{self.port + 1}"}
 
     def follow(self, heading, status=0):
         """Runs a section's commands, and returns what they printed."""
