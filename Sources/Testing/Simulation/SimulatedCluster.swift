@@ -101,12 +101,13 @@ package final class SimulatedCluster: Sendable {
     }
 
     /// Starts a second node with the identity of `original` and a copy of its disk, on another
-    /// address. It dials its peers, but they dial the original. It is not among `machines`, and
-    /// `lose` stops it.
+    /// address. It is not among `machines`, and `lose` stops it.
     ///
-    /// - Parameter snapshot: The clone's disk, or `nil` for the original's current one.
+    /// - Parameters:
+    ///   - snapshot: The clone's disk, or `nil` for the original's current one.
+    ///   - advertises: Whether it advertises its own address, instead of the original's.
     package func startClone(
-        of original: SimulatedNode, from snapshot: DiskSnapshot? = nil
+        of original: SimulatedNode, from snapshot: DiskSnapshot? = nil, advertises: Bool = true
     ) -> SimulatedNode {
         guard let member = self.member(on: original) else {
             brokenInvariant("\(original.name) is not a machine of the cluster")
@@ -118,6 +119,9 @@ package final class SimulatedCluster: Sendable {
         var clone = Member(
             machine: machine, identity: member.identity, release: member.release, isClone: true)
         clone.identity.configuration.peer.host = host
+        if advertises {
+            clone.identity.configuration.peers[member.identity.configuration.node]?.host = host
+        }
         clone.identity.configuration.edge.host = host
         clone.identity.configuration.https.host = host
         clone.identity.configuration.admin.host = host

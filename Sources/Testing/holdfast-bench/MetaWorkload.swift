@@ -211,7 +211,7 @@ struct BenchObjects: Sendable {
                 ObjectsQuery(ListObjects(bucket: bucket.name, start: .after(key.utf8))),
                 deadline: self.deadline)
             guard case .found(let page) = answer else { return .wrongValue }
-            let isFull = page.entries.count == CatalogLimits.listPage || !page.isTruncated
+            let isFull = page.entries.count == CatalogLimits.listPage || !page.hasMore
             return isFull ? .verified : .wrongValue
         } catch { return .failed }
     }

@@ -13,7 +13,7 @@ struct SampleSearch {
     /// How many fields are tried in one place before backtracking.
     private static let triesPerPlace = 100
     private static let fields: [[UInt8]] = {
-        let numbers = [1, 2, 4, 8].flatMap { size in
+        let numbers = [1, 2, 4, 8, 16].flatMap { size in
             ([0, 0, 0, 1, 1, 1, 2, 3] as [UInt8]).map { [$0] + repeatElement(0, count: size - 1) }
         }
         let raw = [12, 16, 20, 32].map { [UInt8](repeating: 97, count: $0) }

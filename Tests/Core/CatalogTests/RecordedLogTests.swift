@@ -6,7 +6,8 @@ import Testing
 import Wire
 
 /// `Recordings/log.txt` holds the logs of three groups, with every command in them. Each line is an
-/// entry: the group, a `CommandEntry`, and the digest of everything that the group had written after it.
+/// entry: the group, a `CommandEntry`, and the digest of everything that the group had written
+/// after it.
 ///
 /// A change of any digest means that a command has a new effect. If that is intended, record the
 /// log again with `REWRITE=1 ops/test CatalogTests RecordedLog`.

@@ -175,8 +175,8 @@ final class ScriptedCluster {
         }
     }
 
-    /// `save 1` takes a snapshot of a machine, `restore-disk 1` and `restore-memory 1` return to it,
-    /// and `boot 1` starts a new process.
+    /// `save 1` takes a snapshot of a machine, `restore-disk 1` and `restore-memory 1` return to
+    /// it, and `boot 1` starts a new process.
     private func runOnMachine(_ verb: String, _ id: NodeID, line: String) throws(SyntaxError) {
         let saved = self.saved[id]
         switch verb {

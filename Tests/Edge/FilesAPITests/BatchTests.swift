@@ -132,15 +132,18 @@ extension RemoteItem {
 
     @Test func `a rename to a backup name doesn't make conditional changes exchange IDs`() throws {
         try APIClient.run { _, ben in
+            var ids: [String] = []
             for name in ["a", "b"] {
                 let id = try await ben.create("ben/\(name)")
+                ids.append(id)
                 try await ben.expect(200, "PATCH files/\(id)", ["name": "\(name)~"])
             }
-            try await ben.withFolder("ben") { root in
+            try await ben.withFolder("ben") { [ids] root in
                 let new = try await root.item(.put(.new(Self.place("a")), bytes: [1], Self.plain))
                 let moved = try await root.item(
                     .move(new.number, from: new.place, to: Self.place("b")))
-                expectEqual([new.number, moved.number], [4, 4])
+                expectEqual(moved.number, new.number)
+                expectTrue(!ids.contains(root.id(new.number)))
             }
         }
     }

@@ -96,7 +96,7 @@ struct FrameReadTests {
         let world = try AccessWorld(Self.settings { $0.cacheBytes = 0 })
         world.run {
             for number in 0..<100 { _ = try await world.put("\(number)", someBytes(2000)) }
-            for number in 0..<100 { _ = try await world.get("\(number)") }
+            for number in 0..<300 { _ = try await world.get("\(number % 100)") }
             for node in FakeCluster.nodes {
                 world.cluster.behaviors[node] = .slow(.milliseconds(50))
             }

@@ -56,7 +56,8 @@ struct ReadTests {
     ])
     func `a read falls back from a bad copy and counts it`(behavior: StoreBehavior) throws {
         let world = try AccessWorld()
-        let body = someBytes(4 * Self.chunk)
+        // Placement is random, and some chunk must be read from node 1 first.
+        let body = someBytes(24 * Self.chunk)
         world.run {
             _ = try await world.put("k", body)
             world.cluster.behaviors[NodeID(1)] = behavior

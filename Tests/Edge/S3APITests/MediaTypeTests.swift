@@ -15,8 +15,10 @@ import Testing
                     .text,
                 try await s3.expect(400, "POST /root/a?uploads", headers: [("content-type", type)])
                     .text,
-                try await s3.expect(400, "PUT /root/a", headers: [("x-amz-copy-source", "photos/a")])
-                    .text,
+                try await s3.expect(
+                    400, "PUT /root/a", headers: [("x-amz-copy-source", "photos/a")]
+                )
+                .text,
             ]
             for text in refusals { expectTrue(text.contains("at most 255 bytes"), text) }
         }

@@ -9,8 +9,8 @@ import Testing
 extension ClusterTests {
     /// Checks `Sources/Design/failure.md` against real RocksDB files. A corrupt table block is
     /// repaired from the leader. A write-ahead log with a corrupt middle isn't opened. A truncated
-    /// one loses entries silently, which another node must detect. Finally, the three remaining
-    /// nodes, including the recovered one, have all acknowledged writes.
+    /// one loses entries silently, which another node must detect. Finally, three nodes,
+    /// including those that recovered, have all acknowledged writes.
     @Test func `nodes with damaged Raft logs recover, or refuse and say so`() async throws {
         try await withCluster { fixture in
             let damage = LogDamage(fixture)
@@ -29,13 +29,12 @@ extension ClusterTests {
             try await fixture.cluster.start(NodeID(5))
             try await damage.expectRefusal(of: NodeID(5))
 
-            let status = try await damage.cutLogFile(of: NodeID(4))
-            #expect(status == .exited(73) || status == .exited(1))
-            try await fixture.cluster.start(NodeID(4))
-            try await damage.expectRefusal(of: NodeID(4))
+            let hasRecovered = try await damage.cutLogFile(of: NodeID(4))
+            if hasRecovered { try await fixture.cluster.kill([NodeID(1)]) }
 
             try await damage.objects.write(20)
-            try await damage.objects.compareAll(through: [NodeID(1), NodeID(2), NodeID(3)])
+            try await damage.objects.compareAll(
+                through: [NodeID(hasRecovered ? 4 : 1), NodeID(2), NodeID(3)])
         }
     }
 }
@@ -126,12 +125,12 @@ private struct LogDamage: Sendable {
         throw TestError("no entry found in the log file")
     }
 
-    /// Kills a node, truncates its write-ahead log before the last batch, restarts it, and returns
-    /// its exit status.
+    /// Kills a node, truncates its write-ahead log before the last batch, and restarts it.
+    /// Returns whether it recovers. It refuses to start if its state is ahead of its log.
     ///
     /// Only a *witness* can detect the truncation: another node that received the acknowledgement
     /// of these entries as their group's leader, and still leads in that term.
-    func cutLogFile(of node: NodeID) async throws -> ChildProcess.ExitStatus {
+    func cutLogFile(of node: NodeID) async throws -> Bool {
         for _ in 0..<Self.maxTries {
             let count = await self.objects.count
             let witnesses = await self.leadersOfObjects(besides: node)
@@ -147,7 +146,7 @@ private struct LogDamage: Sendable {
                 try await self.cluster.awaitReady([node])
                 continue
             }
-            if let status = try await self.end(of: node, noticedBy: witnesses) { return status }
+            if let result = try await self.recovers(node, noticedBy: witnesses) { return result }
         }
         throw TestError("no log file could be cut under leaders that stay")
     }
@@ -160,14 +159,22 @@ private struct LogDamage: Sendable {
         try await self.until(node, "catch up") { $0.applied >= commits[$0.group, default: 0] }
     }
 
-    /// Returns a node's exit status, or `nil` if all witnesses' groups have moved to later terms,
+    /// Returns whether a node recovers, or `nil` if all witnesses' groups are in later terms,
     /// since a new leader doesn't know what the node had acknowledged.
-    private func end(
-        of node: NodeID, noticedBy witnesses: [NodeReport.Replica]
-    ) async throws -> ChildProcess.ExitStatus? {
+    private func recovers(
+        _ node: NodeID, noticedBy witnesses: [NodeReport.Replica]
+    ) async throws -> Bool? {
         let end = self.loop.now + Self.timeout
         while self.loop.now < end {
-            if let status = await self.endSoon(of: node) { return status }
+            if await self.endSoon(of: node) != nil {
+                try await self.cluster.start(node)
+                try await self.expectRefusal(of: node)
+                return false
+            }
+            if try self.log(of: node).contains("the Raft log has lost entries") {
+                try await self.untilRecovered(node)
+                return true
+            }
             let groups = await self.groups(of: self.cluster.nodes)
             let areReplaced = witnesses.allSatisfy { witness in
                 groups.contains { $0.group == witness.group && $0.term > witness.term }

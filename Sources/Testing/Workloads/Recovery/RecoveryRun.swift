@@ -166,7 +166,8 @@ package final class RecoveryRun: @unchecked Sendable {
         let snapshot = self.random.chance(0.5) ? original.snapshotDisk() : nil
         let name = "\(self.cluster.nodeID(of: original))"
         try await self.underLoad {
-            let clone = self.cluster.startClone(of: original, from: snapshot)
+            let clone = self.cluster.startClone(
+                of: original, from: snapshot, advertises: self.random.chance(0.5))
             defer { self.cluster.lose(clone) }
             try await self.simulator.expect("node_cloned to name node \(name)") {
                 guard let client = self.cluster.node(on: others[0])?.cluster else { return false }
