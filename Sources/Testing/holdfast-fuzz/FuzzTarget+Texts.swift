@@ -29,7 +29,7 @@ extension FuzzTarget {
         "report":{"node":1,"version":"1","ready":true,"links":[],"certificates":[],\
         "isBackupFailing":false,"lacksMasterKey":false,"hasLostChunks":false,"clones":[],\
         "groups":[{"group":1,"term":1,"voters":[1],"isReconfiguring":false,"applied":1,"commit":2,\
-        "isRecovering":false,"isFenced":false,"differsFrom":[]}]}}]}
+        "isRecovering":false,"isFenced":false,"differsFrom":[],"clockErrorSeconds":0}]}}]}
         """
 
     /// The parsers of documents, header values and names.
