@@ -26,6 +26,16 @@ def test_a_dropped_folder_is_uploaded_and_its_names_are_shown_as_text(user, sign
     expect(ada.uploads).to_be_hidden()
 
 
+def test_a_file_can_be_dropped_while_the_list_is_redrawn(user, sign_in, tmp_path):
+    ada = sign_in(user)
+    ada.drop(write_files(tmp_path, {"a.txt": b"a"}) / "a.txt", ada.heading("This folder is empty"),
+             redraw="""point => {
+                 const below = document.elementFromPoint(point.x, point.y);
+                 below.replaceWith(below.cloneNode(true));
+             }""")
+    expect(ada.text("1 file uploaded")).to_be_visible()
+
+
 def test_a_locked_file_shows_its_holder_and_can_be_unlocked(user, ada):
     lock(user, f"{user.name}/trip/plan.txt")
     ada.open("trip")

@@ -123,8 +123,11 @@ class Visitor:
         expect(self.heading("My files")).to_be_attached()
         return self
 
-    def drop(self, path, onto=None):
-        """Drags a local file or folder onto the list, with real drag events."""
+    def drop(self, path, onto=None, redraw=""):
+        """Drags a local file or folder onto the list, with real drag events.
+
+        `redraw` is a script that runs while the pointer is over the list.
+        """
         expect(self.page.locator(".view.loading")).to_have_count(0)
         box = (onto or self.page.get_by_role("grid")).bounding_box()
         point = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2}
@@ -132,6 +135,8 @@ class Visitor:
         devtools = self.context.new_cdp_session(self.page)
         for kind in ("dragEnter", "dragOver", "drop"):
             devtools.send("Input.dispatchDragEvent", {"type": kind, "data": dragged, **point})
+            if kind == "dragOver" and redraw:
+                self.page.evaluate(redraw, point)
 
     def choose(self, button, *files):
         """Clicks a button that opens the file picker, and picks files."""

@@ -36,24 +36,36 @@ export class DragAndDrop {
 
     /** Uploads local files that are dropped anywhere else to the current folder. */
     acceptFiles(view) {
-        let depth = 0;
-        const takes = event => hasFiles(event) && this.#options.folder() !== null;
-        const mark = change => {
-            depth = Math.max(0, depth + change);
-            view.classList.toggle("dropping", depth > 0);
+        let hovered = null;
+        const hover = target => {
+            hovered = target;
+            view.classList.toggle("dropping", target !== null && this.#options.folder() !== null);
         };
-        view.addEventListener("dragenter", event => { if (takes(event)) mark(1); });
-        view.addEventListener("dragleave", event => { if (takes(event)) mark(-1); });
-        view.addEventListener("dragover", event => { if (hasFiles(event)) event.preventDefault(); });
-        view.addEventListener("drop", event => {
-            mark(-Infinity);
+        const drop = event => {
+            // Wait until the event has bubbled as far as it can, because a folder's row may take it.
+            if (event.currentTarget !== view && event.currentTarget.parentNode) return;
+            hover(null);
             if (event.defaultPrevented || !hasFiles(event)) return;
             // Otherwise the browser navigates to the file.
             event.preventDefault();
             const folder = this.#options.folder();
             if (folder) this.#options.upload(filesOfTransfer(event.dataTransfer), folder);
             else toast("You don’t have permission to upload here", {kind: "problem"});
-        });
+        };
+        const leave = event => { if (event.target === hovered) hover(null); };
+        const enter = event => {
+            if (!hasFiles(event)) return;
+            event.preventDefault();
+            hover(event.target);
+            // A redraw can remove the hovered element. It still gets the next event, which misses the view.
+            for (let node = event.target; view.contains(node); node = node.parentNode) {
+                node.addEventListener("drop", drop);
+                node.addEventListener("dragleave", leave);
+            }
+        };
+        view.addEventListener("dragenter", enter);
+        view.addEventListener("dragover", enter);
+        view.addEventListener("drop", drop);
     }
 
     #begin(event, file) {
