@@ -1,6 +1,8 @@
 // swift-tools-version: 6.2
 // The modules and their dependencies. `Sources/ARCHITECTURE.md` says what each module is for.
 // `TidyTests` checks that each list matches the module's imports, and that imports point down.
+import CompilerPluginSupport
+import Foundation
 import PackageDescription
 
 let swiftSettings: [SwiftSetting] = [
@@ -47,6 +49,19 @@ func tests(_ path: String, _ imports: String, data: [String] = []) -> Target {
         path: path, resources: data.map { .copy($0) }, swiftSettings: unoptimized + testIndex)
 }
 
+/// The toolchain's own swift-syntax libraries. They are found from the library that runs this
+/// manifest, because the `swiftc` on the path may be a wrapper.
+let syntaxLibraries: String = {
+    let maps = FileHandle(forReadingAtPath: "/proc/self/maps")?.readDataToEndOfFile() ?? Data()
+    let root = String(decoding: maps, as: UTF8.self).firstMatch(of: #/ (/.*)/pm/ManifestAPI//#)?.1
+    let library = "\(root ?? "")/host/SwiftCompilerPluginMessageHandling.swiftmodule"
+    guard let root, FileManager.default.fileExists(atPath: library) else {
+        print("error: this toolchain lacks swift-syntax in lib/swift/host; install swift.org's")
+        exit(1)
+    }
+    return "\(root)/host"
+}()
+
 func system(_ name: String, apt: String) -> Target {
     .systemLibrary(name: name, path: "Sources/C/\(name)", providers: [.apt([apt])])
 }
@@ -87,8 +102,14 @@ let all: [Target] = [
         name: "BundleWebApp", capability: .buildTool(), path: "Sources/Web/Plugin",
         exclude: ["bundle"]),
 
+    .macro(
+        name: "Macros", path: "Sources/Base/Macros",
+        swiftSettings: [.unsafeFlags(["-I", syntaxLibraries, "-Onone"])],
+        linkerSettings: [
+            .unsafeFlags(["-L", syntaxLibraries, "-Xlinker", "-rpath=\(syntaxLibraries)"])
+        ]),
     module("Sources/Base/OrderedStorage", "Primitives"),
-    module("Sources/Base/Primitives", "CChecksum CHooks CUTF8Proc"),
+    module("Sources/Base/Primitives", "CChecksum CHooks CUTF8Proc Macros"),
     module("Sources/Base/Telemetry", "Primitives"),
     module("Sources/Base/Wire", "Primitives"),
 

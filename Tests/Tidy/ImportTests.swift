@@ -47,8 +47,8 @@ struct ImportTests {
     @Test func `a target depends on exactly the modules that it imports`() throws {
         let ours = Set(self.layer.keys).union(self.targets.map(\.name))
         for target in self.targets {
-            // ClusterTests runs the program.
-            let declared = target.dependencies.subtracting(["holdfast"])
+            // ClusterTests runs the program, and the compiler runs the macros.
+            let declared = target.dependencies.subtracting(["holdfast", "Macros"])
             let imported = try self.imports(of: target).intersection(ours)
             #expect(imported.symmetricDifference(declared) == [], "\(target.name) in Package.swift")
         }

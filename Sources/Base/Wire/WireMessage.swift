@@ -6,8 +6,9 @@ import Primitives
 
 /// A value that is sent between nodes or stored in the log.
 ///
-/// An encoding starts with whatever distinguishes its cases and versions, and raw values must never
-/// change. `init(from:)` throws a `FormatError` on truncated or invalid input and never traps.
+/// Derive the codec with `@Wire`. `init(from:)` throws a `FormatError` on truncated or invalid
+/// input and never traps.
+@usableFromInline
 package protocol WireMessage: Sendable {
     func encode(into writer: inout ByteWriter)
     init(from reader: inout ByteReader) throws(FormatError)

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns the latest changes to an item from the audit log, newest first. Anyone who can read the
 /// item may ask, and sees the changes since they got access.

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// What an audited action changed, beyond the name of its item or account.
 package struct AuditDetails: Equatable, Sendable, ExpressibleByDictionaryLiteral {

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// An event in a drive or an account, and the user who caused it. Entries are kept for 90 days.
 package struct AuditEntry: Equatable, Sendable {

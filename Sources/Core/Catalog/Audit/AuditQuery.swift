@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of a drive's audit log, newest first. Requires the manager role on the root.
 package struct AuditQuery: Query {

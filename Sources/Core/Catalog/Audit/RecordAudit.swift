@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Appends events to a drive's audit log that no command in its group records itself: reads, which
 /// edges aggregate, copied links, and account changes.

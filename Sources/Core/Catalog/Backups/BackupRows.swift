@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Parses the rows that say which chunks a backup needs, for readers that have no store.
 package enum BackupRows {

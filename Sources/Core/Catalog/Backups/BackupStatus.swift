@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Group 0's record of the last complete backup.
 package struct BackupStatus: Equatable, Sendable {

@@ -1,5 +1,5 @@
-package import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Computes a bucket's size from a snapshot, in steps of a bounded number of rows.
 package struct BucketCount: Sendable {

@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 extension KeyReader {
     /// Reads slot ‖ bucket.

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A bucket setting stored in its own row, because every request reads the bucket's row, which must
 /// stay small. Older settings (CORS, versioning) remain in the bucket's row.

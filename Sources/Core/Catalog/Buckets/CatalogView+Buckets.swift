@@ -1,5 +1,5 @@
-package import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Per-bucket state that has its own rows.
 extension CatalogView {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Counts a bucket's size against the quota of its owner's drive. See `BucketUsage`.
 package struct ChargeBucket: Command {

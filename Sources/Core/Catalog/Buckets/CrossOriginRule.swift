@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A CORS rule: which origins may send requests to a bucket and read its responses (Amazon S3,
 /// "CORSRule"; Fetch standard, "CORS protocol"). Strings are stored verbatim.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Deletes an empty bucket. It also aborts open uploads, whose parts can't be decrypted without the
 /// bucket's key.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Schedules the leader's next scan of a bucket for expired versions.
 package struct QueueVersionExpiry: Command {

@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Wire
+import OrderedStorage
+import Wire
 
 /// Counts buckets and unfinished uploads against their owners' quotas.
 struct Quotas {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Sets how much of its owner's quota a bucket may use. See `BucketUsage`.
 ///

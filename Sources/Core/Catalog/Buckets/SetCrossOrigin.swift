@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Replaces the CORS rules of a bucket. The first rule that matches a request applies.
 package struct SetCrossOrigin: Command {

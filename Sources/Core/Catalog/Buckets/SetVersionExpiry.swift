@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Sets how long a bucket keeps noncurrent versions, and queues it for the leader's periodic expiry
 /// scan. It supersedes `SetVersionLifetime`.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The form of `SetVersionExpiry` from release 0.1, which doesn't queue the bucket. Old logs may
 /// contain it.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Instructs nodes to delete marked chunks whose grace period has elapsed, unless a
 /// `BackupLease` is valid.

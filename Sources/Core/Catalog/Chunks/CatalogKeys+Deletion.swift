@@ -1,5 +1,5 @@
-internal import OrderedStorage
-package import Primitives
+import OrderedStorage
+import Primitives
 
 /// The keys of chunk rows and their index entries: queues, deletions and pending copies.
 extension CatalogKeys {

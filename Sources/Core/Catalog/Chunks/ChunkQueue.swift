@@ -1,4 +1,4 @@
-internal import Primitives
+import Primitives
 
 /// A group's queues of chunks, each ordered by log time. Raw values never change.
 package enum ChunkQueue: UInt8, CaseIterable, Sendable {

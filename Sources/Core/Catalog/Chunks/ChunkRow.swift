@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// Identifies a chunk in commands, queries and stores. Each chunk belongs to one bucket and thus to
 /// one slot, whose owner counts its references.

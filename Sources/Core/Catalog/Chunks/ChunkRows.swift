@@ -1,5 +1,5 @@
-internal import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 enum ChunkRows: SlotRowKind {
     static let section: UInt8 = 3

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns the state of each given chunk, in the same order.
 package struct ChunkStatesQuery: Query {

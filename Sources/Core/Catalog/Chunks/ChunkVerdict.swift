@@ -1,4 +1,4 @@
-internal import Primitives
+import Primitives
 
 /// A command's outcome for one chunk. Raw values never change.
 package enum ChunkVerdict: UInt8, Sendable {

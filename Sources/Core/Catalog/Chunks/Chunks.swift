@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Placement
-package import Primitives
+import OrderedStorage
+import Placement
+import Primitives
 
 /// Updates chunk rows, with their reference counts and index entries.
 struct Chunks {

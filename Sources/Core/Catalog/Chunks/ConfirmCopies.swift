@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Reports that a store holds durable copies of these chunks and has read them back.
 package struct ConfirmCopies: Command {

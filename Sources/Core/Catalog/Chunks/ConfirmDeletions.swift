@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Reports that a store has durably deleted these chunks.
 package struct ConfirmDeletions: Command {

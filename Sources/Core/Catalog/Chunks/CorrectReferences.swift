@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Applies the differences found by a reference audit. Additions commute, so commands applied since
 /// the audit don't matter. Repeating the command has no effect.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Looks up a bucket's chunks by fingerprint. Only referenced chunks are found.
 package struct DeduplicatedChunksQuery: Query {

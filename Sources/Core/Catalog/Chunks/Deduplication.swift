@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// Identifies a chunk's plaintext within a bucket. It is a MAC of the plaintext's SHA-256 under a
 /// key derived from the bucket's key, so it reveals nothing without that key, and buckets never

@@ -1,7 +1,7 @@
-package import OrderedStorage
-package import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// Starts checking all of the group's chunks against a new layout, or records that the scan is
 /// complete.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Purges the tombstones of chunks deleted at least `CatalogLimits.tombstoneLifetime` ago.
 package struct ForgetChunks: Command {

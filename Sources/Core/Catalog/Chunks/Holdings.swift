@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A request for one page of the live chunks that list a node as a holder.
 package struct ListHoldings: Equatable, Sendable {

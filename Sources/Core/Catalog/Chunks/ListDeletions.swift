@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A request for one page of the chunks that a node must delete.
 package struct ListDeletions: Equatable, Sendable {

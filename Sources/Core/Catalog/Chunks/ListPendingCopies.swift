@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A position in a node's pending copies. Chunks with the fewest copies come first. Those with none
 /// come last, because there may be no source to copy from.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Marks unreferenced chunks for deletion, after which no command may reference them.
 package struct MarkChunksForDeletion: Command {

@@ -1,7 +1,7 @@
-package import OrderedStorage
-package import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// Instructs the homes of chunks to create missing copies. Once none is missing, instructs other
 /// nodes to delete theirs. See `ChunkRow.placed`.

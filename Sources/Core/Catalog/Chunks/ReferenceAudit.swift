@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A resumable scan of all manifest rows, which hold references, and then of all chunk rows, which
 /// count them. It reads one snapshot in bounded steps, and keeps only its position.

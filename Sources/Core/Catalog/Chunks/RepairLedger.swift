@@ -1,6 +1,6 @@
-package import Placement
-package import Primitives
-internal import Wire
+import Placement
+import Primitives
+import Wire
 
 /// A group's totals of missing and at-risk copies, aggregated from its chunk rows.
 ///

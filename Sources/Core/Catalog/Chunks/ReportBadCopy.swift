@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Reports that a node's copy of a chunk is missing or corrupt. The node must verify its copy, and
 /// replace it if necessary.

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Preserves a file's ID, versions, shares and links when an editor saves it in several steps.
 ///

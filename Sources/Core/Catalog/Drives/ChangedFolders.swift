@@ -1,4 +1,4 @@
-internal import OrderedStorage
+import OrderedStorage
 
 /// A write-back cache of one drive's folders, for the duration of a log entry.
 ///

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of a folder's children, ordered by `ItemName.key`.
 package struct ChildrenQuery: Query {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Looks up versions of files by number, with their manifests, so that thousands of small files can
 /// be read with a few queries.

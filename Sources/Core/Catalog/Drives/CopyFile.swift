@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Copies a file, or an old version of it, within a drive. The copy shares the source's chunks.
 package struct CopyFile: DriveCommand {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Moves a file or folder to the trash.
 package struct DeleteItem: DriveCommand {

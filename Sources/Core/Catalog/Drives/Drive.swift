@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A drive's frequently changing state, which any change to its tree may update. The drive's key
 /// and owner are in its bucket row, which edges cache.

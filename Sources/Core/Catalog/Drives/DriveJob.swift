@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A background job that copies a folder, moves it to another drive, or rewinds it. An edge runs it
 /// and records its progress. If that edge fails, another one resumes the job.

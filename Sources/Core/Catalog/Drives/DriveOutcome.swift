@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A command that writes items on behalf of a user. `WriteRules` checks each write against the
 /// user's permissions.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns a drive's usage and quota. Requires a role on the root.
 package struct DriveQuery: Query {

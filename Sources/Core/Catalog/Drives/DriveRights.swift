@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A user's permissions on an item and its descendants. Raw values are stored and never change.
 package enum DriveRole: UInt8, CaseIterable, Comparable, Sendable {

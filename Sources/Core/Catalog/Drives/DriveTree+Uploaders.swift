@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Uploaders can add files to a folder but can't see it, so no outcome may reveal its contents.
 extension DriveTree {

@@ -1,5 +1,5 @@
-package import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Read-only access to the items and permissions of one drive.
 ///

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Identifies a client and the fence after which it sent a request (Kleppmann, "How to do
 /// distributed locking", 2016).

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// An old version of a file's content.
 package struct FileVersion: Equatable, Sendable {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of the old versions of a file that the subject may read, newest first.
 package struct FileVersionsQuery: PagedQuery {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of a folder's children together with the manifests of the files, so that
 /// thousands of small files can be read with a few queries.

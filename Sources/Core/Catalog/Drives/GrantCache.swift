@@ -1,4 +1,4 @@
-internal import OrderedStorage
+import OrderedStorage
 
 /// Caches the grants that the current command has read for its user and their teams.
 ///

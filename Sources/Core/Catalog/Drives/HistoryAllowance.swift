@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Keeps a drive's history (trash and old versions) within its allowance, which equals the quota.
 ///

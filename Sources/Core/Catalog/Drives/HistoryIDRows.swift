@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The history IDs of the log entries that changed a drive, which prove that a cursor is from the
 /// drive's history and not from one that a restored snapshot has undone.

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Directs a `PutFile` to store its content as an old version of a file that was moved from another
 /// drive.

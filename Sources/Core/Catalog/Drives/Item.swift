@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A file or folder in a drive.
 package struct Item: Equatable, Sendable {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The ID of a file or folder within its drive. It is random, and never changes.
 package struct ItemNumber: RawRepresentable, Hashable, Comparable, Sendable,

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Looks up a file or folder by path or number. The result has everything that a request needs: the
 /// item's path as the subject may see it, their role, and optionally the manifest.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns a user's jobs, including those that finished within the last day.
 package struct JobsQuery: Query {

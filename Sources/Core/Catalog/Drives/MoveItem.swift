@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Renames or moves a file or folder, or restores it from the trash. Moving a folder costs the same
 /// as moving a file, regardless of its contents.

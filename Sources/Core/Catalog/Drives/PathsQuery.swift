@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Lists a drive like an S3 bucket: returns one page of files in the byte order of their paths. An
 /// empty folder appears as a key that ends in a slash.

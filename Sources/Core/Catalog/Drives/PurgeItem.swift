@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Permanently deletes an item in the trash. Requires the manager role.
 package struct PurgeItem: DriveCommand {

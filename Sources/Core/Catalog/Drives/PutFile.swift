@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Creates or overwrites a file in a drive. Overwritten content is kept as an old version.
 package struct PutFile: DriveCommand {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Stores a batch of small files. Each succeeds or fails independently, as with its own `PutFile`.
 ///

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A `PutFile` by an editor that also does what WebDAV would otherwise look up first: it checks the
 /// client's conditions, keeps the file's properties, and reports whether it replaced a file.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Replaces a file's attributes and modification time, or its executable bit, without creating a
 /// new version.

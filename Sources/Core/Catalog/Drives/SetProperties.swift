@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Replaces a folder's client-defined properties.
 package struct SetProperties: DriveCommand {

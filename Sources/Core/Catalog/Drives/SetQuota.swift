@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Sets a drive's quota. Existing files are kept even if they exceed it.
 package struct SetQuota: Command {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The principal of a drive request: a user, their teams, and the scope of their session or link.
 ///

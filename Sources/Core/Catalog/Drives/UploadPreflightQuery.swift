@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Checks permission, destination, locks and quota before a file's content is uploaded. `PutFile`
 /// checks them again.

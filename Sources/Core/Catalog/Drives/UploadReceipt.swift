@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// What an uploader was told about a file that they have just sent to an upload-only folder.
 /// WebDAV clients look for such a file, and send it again if it is missing.

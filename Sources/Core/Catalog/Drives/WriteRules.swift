@@ -1,4 +1,4 @@
-internal import OrderedStorage
+import OrderedStorage
 
 /// The invariants, permissions and locks that every write of an item must satisfy, regardless of
 /// the command. `DriveTree.write` rolls the command back on a violation.

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A request for one page of the group's access keys, ordered by slot and ID.
 package struct ListAccessKeys: Equatable, Sendable {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Adds a key for signing links, if its ID is available.
 package struct AddLinkKey: Command {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A stored S3 credential. Its secret is wrapped by the master key, which only meta nodes have.
 package struct AccessKey: Equatable, Sendable {

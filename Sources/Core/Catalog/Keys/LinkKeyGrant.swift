@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The scope of links signed with an owner-supplied key, of which the cluster has only the public
 /// half.

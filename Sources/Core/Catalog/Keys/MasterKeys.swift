@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A group's record of the master keys that wrap its secrets. The keys themselves are files on the
 /// meta nodes, and never part of a group's state.

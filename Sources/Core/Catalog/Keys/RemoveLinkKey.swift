@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Removes a key for signing links, if it exists.
 package struct RemoveLinkKey: Command {

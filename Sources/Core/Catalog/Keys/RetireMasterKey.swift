@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Records that the cluster no longer needs a master key. The proposer must first read the group
 /// table, then check every other group for secrets under the key.

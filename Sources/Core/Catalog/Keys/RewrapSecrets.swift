@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Replaces secrets with copies wrapped by the current master key.
 package struct RewrapSecrets: Command {

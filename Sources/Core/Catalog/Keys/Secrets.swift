@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Updates a group's wrapped secrets and their counts per master key.
 struct Secrets {

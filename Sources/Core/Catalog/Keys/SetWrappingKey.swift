@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Sets the master key that wraps the group's secrets, unless the group has seen a later rotation.
 package struct SetWrappingKey: Command {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The revocation state of a bucket's signed links, stored in the bucket's row. It tells an edge
 /// whether it has to fetch the list of revoked links.

@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Maintains each bucket's list of individually revoked links, which are kept until they expire.
 struct Links {

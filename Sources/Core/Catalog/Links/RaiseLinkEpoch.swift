@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Revokes all existing signed links to a bucket.
 package struct RaiseLinkEpoch: Command {

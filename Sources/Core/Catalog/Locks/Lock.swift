@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A write lock on a file or folder (RFC 4918 §6). It blocks every change whose subject isn't the
 /// holder presenting the token. It never blocks reading, sharing or revoking.

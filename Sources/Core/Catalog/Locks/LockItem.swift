@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Creates or refreshes a lock (RFC 4918 §9.10).
 package struct LockItem: SubjectCommand {

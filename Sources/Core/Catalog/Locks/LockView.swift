@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Read-only access to the locks of one drive that haven't expired. If the drive has no
 /// locks, it reads no rows.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns the locks that cover an item or are on its descendants.
 package struct LocksQuery: Query {

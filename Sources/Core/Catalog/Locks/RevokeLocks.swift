@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Releases a user's locks in a drive after they lost access in a way that the drive's group can't
 /// see: their account was disabled or removed, or their role in a team changed.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Releases a lock that covers an item (RFC 4918 §9.11). A manager of the locked item may break
 /// another user's lock, which is audited.

@@ -7,9 +7,9 @@
 // bounds. `Machine/` holds this core, and every other folder one domain's commands, queries and
 // rows.
 
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The state machine of a group. The leader evaluates each command once, and the log carries the
 /// rows that it wrote (CockroachDB's proposer-evaluated KV).

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A group's type-erased answer to a query.
 package enum CatalogAnswer: Equatable, Sendable {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A command together with its session identity, as sent to a group.
 package struct CatalogCommand: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import OrderedStorage
+import OrderedStorage
 
 /// The column families of a group's state. Heads are scanned and cached, while manifests may hold
 /// inline object data and are read one at a time. Separating them keeps either from evicting the

@@ -1,5 +1,5 @@
-internal import OrderedStorage
-package import Primitives
+import OrderedStorage
+import Primitives
 
 /// Builds and parses the keys of a group's rows. In the `rows` family, a key's first byte is its
 /// `Kind`.

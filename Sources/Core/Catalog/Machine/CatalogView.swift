@@ -1,7 +1,7 @@
-package import OrderedStorage
-package import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// Typed, read-only access to a group's rows. The underlying reader can be the live state, a
 /// snapshot, or the state overlaid with the writes of an entry being applied.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-package import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A state change of a group. The leader evaluates it once, and replicates the rows that it
 /// writes.

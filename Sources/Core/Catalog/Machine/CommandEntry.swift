@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The payload that early builds logged: commands, which each replica evaluates. Their clusters may
 /// still have such entries to replay. No leader writes one; see `RowEntry`.

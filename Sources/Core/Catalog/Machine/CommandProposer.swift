@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// Who proposes a command. `CallTable` enforces it for commands that arrive over the network.
 ///

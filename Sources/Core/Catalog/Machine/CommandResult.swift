@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// An encoded command outcome, as stored in sessions and sent between nodes. It is identical on
 /// every replica, and a duplicate command gets the same result.

@@ -1,4 +1,4 @@
-internal import Primitives
+import Primitives
 
 /// The registry of all command types that a log may contain.
 package enum CommandTable {

@@ -1,4 +1,4 @@
-package import OrderedStorage
+import OrderedStorage
 
 /// The key ranges that lead to all current files, for readers that scan a damaged state themselves.
 package enum FileRanges {

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Exactly-once semantics (Raft thesis §6.3): each session stores the results of its most recent
 /// commands.

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The transaction in which a log entry is evaluated. It buffers the writes of the entry's commands
 /// and caches the rows that they read repeatedly.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Opens a client session. Repeating the command returns the same outcome.
 package struct OpenSession: Command {

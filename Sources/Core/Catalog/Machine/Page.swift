@@ -1,5 +1,5 @@
-package import Primitives
-package import Wire
+import Primitives
+import Wire
 
 /// One page of a listing. It ends where its `PageBudget` is spent, so it may be short or even
 /// empty although more follows. Only `next` tells.

@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Wire
+import OrderedStorage
+import Wire
 
 /// Ends a page at a count, a size or a number of rows read, whichever comes first.
 ///

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-package import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A read of a group's state. A query doesn't specify freshness: the serving replica decides when
 /// to read, then answers from a single view.

@@ -1,4 +1,4 @@
-internal import Primitives
+import Primitives
 
 /// The registry of all query types that a group answers.
 package enum QueryTable {

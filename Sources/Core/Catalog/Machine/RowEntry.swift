@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The payload of a Raft entry: the rows that its commands wrote when the leader evaluated them.
 ///

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The format version with which each of these rows begins.
 private let formatVersion: UInt8 = 1

@@ -1,7 +1,7 @@
-package import OrderedStorage
-internal import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// The value type of every kind of row. A command that writes anything else is rolled back, because
 /// an undecodable row would fail every command and query that reads it.

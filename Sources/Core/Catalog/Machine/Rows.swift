@@ -1,5 +1,5 @@
-internal import OrderedStorage
-package import Primitives
+import OrderedStorage
+import Primitives
 
 /// The last entry applied to a group's state. It is written atomically with that entry's changes.
 package struct AppliedPosition: Equatable, Sendable {

@@ -1,5 +1,5 @@
-internal import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 extension WireMessage {
     /// The message encoded as a row value. Unlike `encoded`, this is specialized for the type and

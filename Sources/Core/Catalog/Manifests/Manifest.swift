@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The location of a version's data. A manifest is immutable and reference-counted, so copies of an
 /// object can share it.

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// One part of a multipart manifest. Its row is written when the part is uploaded.
 package struct ManifestPart: Equatable, Sendable {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns a manifest's part rows, starting at a part number. The answer has at least one row if
 /// any exists, but fewer than `limit` if they are large. If a listed part's row is missing, the

@@ -1,5 +1,5 @@
-internal import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// Manifest roots and parts.
 enum ManifestRows: SlotRowKind {

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Adds and releases manifests. Each has one reference unless a row in `ManifestReferenceRows` says
 /// otherwise.

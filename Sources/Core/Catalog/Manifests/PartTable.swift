@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A part number from 1 to 10,000 (Amazon S3, "Multipart upload limits").
 package struct PartNumber: Hashable, Comparable, Sendable, CustomStringConvertible {

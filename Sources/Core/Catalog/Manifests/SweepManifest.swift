@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Releases up to `CatalogLimits.partsPerSweep` parts of an unreferenced manifest.
 package struct SweepManifest: Command {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns the manifests that became unreferenced by `time` and await the sweep, oldest first.
 package struct UnreferencedManifestsQuery: Query {

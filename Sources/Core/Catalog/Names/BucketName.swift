@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The name of a bucket: 3 to 63 characters from `a-z 0-9 . -`, beginning and ending with a letter
 /// or digit, without consecutive dots (Amazon S3, "Bucket naming rules").

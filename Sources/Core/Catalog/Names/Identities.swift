@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The owner of buckets and access keys: 1 to 64 visible ASCII characters.
 package struct OwnerID: Hashable, Comparable, Sendable, CustomStringConvertible {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The key of an object: 1 to 1,024 bytes of UTF-8.
 ///

@@ -1,5 +1,5 @@
-package import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Paginated listings of objects, buckets and access keys.
 extension CatalogView {

@@ -1,5 +1,5 @@
-package import OrderedStorage
-package import Primitives
+import OrderedStorage
+import Primitives
 
 /// Current and noncurrent object versions; see `ObjectVersion`.
 extension CatalogView {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Copies an object within its bucket by sharing its manifest. No data is moved.
 package struct CopyObject: Command {

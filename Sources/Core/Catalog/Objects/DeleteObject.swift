@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Deletes an object's current version or, in a versioned bucket, hides it with a delete marker.
 package struct DeleteObject: Command {

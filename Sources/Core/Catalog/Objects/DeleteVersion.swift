@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Permanently deletes an object version or delete marker. If it was the latest, the newest
 /// remaining version becomes current.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Deletes a bounded number of an object's versions that have outlived the bucket's version
 /// lifetime.

@@ -1,5 +1,5 @@
-package import Primitives
-package import Wire
+import Primitives
+import Wire
 
 /// The position at which a listing page begins.
 package protocol ListCursor: WireMessage, Equatable, Sendable {

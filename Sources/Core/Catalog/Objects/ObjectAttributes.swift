@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The metadata that a client stores with an object and gets back unchanged.
 package struct ObjectAttributes: Equatable, Sendable {

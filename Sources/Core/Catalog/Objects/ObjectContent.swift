@@ -1,6 +1,6 @@
-package import Placement
-package import Primitives
-internal import Wire
+import Placement
+import Primitives
+import Wire
 
 /// The data that a command stores as an object or part.
 package struct ObjectContent: Equatable, Sendable {

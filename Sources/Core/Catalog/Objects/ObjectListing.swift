@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A request for one page of a bucket's objects, in byte order of their keys.
 package typealias ListObjects = ListRequest<ListStart>

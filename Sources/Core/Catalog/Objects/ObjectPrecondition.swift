@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A condition that the current version must meet when the command is applied (RFC 9110 §13.1).
 package enum ObjectPrecondition: Equatable, Sendable {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Stores a new current version of an object. A plain PUT consists of this one command.
 package struct PutObject: Command {

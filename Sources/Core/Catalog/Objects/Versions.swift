@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A bucket's versioning state, which determines what happens to an overwritten or deleted version
 /// (Amazon S3, "Using versioning in S3 buckets"). Raw values never change.

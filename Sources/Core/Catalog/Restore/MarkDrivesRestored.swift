@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Starts a new restore generation in the next drives of some slots, as restoring a backup does.
 package struct MarkDrivesRestored: Command {

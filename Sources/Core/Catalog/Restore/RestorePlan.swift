@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Rewrites a backup's slot rows for a new cluster. A kind of row that isn't named here is restored
 /// unchanged. The result depends only on the arguments, so an interrupted restore can resume.

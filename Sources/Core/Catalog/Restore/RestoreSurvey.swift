@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// What a `RestorePlan` must know about other groups to rewrite a row. The groups of a backup were
 /// read at slightly different times, so they may disagree.

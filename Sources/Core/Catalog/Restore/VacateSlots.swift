@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Gives up unused slots, so that the group can import their rows from a backup. See `Restore`.
 package struct VacateSlots: Command {

@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// The log entries that changed each drive, by time. They turn a time into a change number.
 enum ChangeTimeRows: SlotRowKind {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// One page of a `HistoryQuery`.
 package struct HistoryPage: Equatable, Sendable {

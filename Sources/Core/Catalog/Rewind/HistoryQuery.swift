@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of what a `RewindPlan` needs to know about a folder: its subfolders, the files
 /// that have changed since a time, and the tombstones since then. It covers the trash too, and

@@ -1,4 +1,4 @@
-package import Primitives
+import Primitives
 
 /// Groups a folder's changes into bursts, from which a user chooses the time of a rewind.
 ///

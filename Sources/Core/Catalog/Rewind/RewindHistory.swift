@@ -1,4 +1,4 @@
-package import Primitives
+import Primitives
 
 /// The pages of a `HistoryQuery`, reduced to where each item is now and where it was at the time.
 ///

@@ -1,4 +1,4 @@
-internal import Primitives
+import Primitives
 
 /// What it takes to return a folder to its state at an earlier time.
 ///

@@ -1,4 +1,4 @@
-internal import Primitives
+import Primitives
 
 /// Tests whether a name contains all words of a search, in time linear in the name's length.
 ///

@@ -1,4 +1,4 @@
-internal import Primitives
+import Primitives
 
 /// The search indexes in a node's memory. The least recently used ones are evicted.
 package struct SearchCache: Sendable {

@@ -1,4 +1,4 @@
-internal import Primitives
+import Primitives
 
 extension SearchIndex {
     /// The best matches after a query's cursor.

@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// A drive's names, types and dates, packed so that a search can scan them all.
 ///

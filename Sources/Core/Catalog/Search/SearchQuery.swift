@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of the items in a drive that match a search, from the drive's `SearchIndex`.
 package struct SearchQuery: Query {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// What a search looks for, and how it sorts the results.
 package struct SearchTerms: Equatable, Sendable {

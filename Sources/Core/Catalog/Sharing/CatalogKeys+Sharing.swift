@@ -1,5 +1,5 @@
-package import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 extension CatalogKeys {
     // MARK: Grants

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Changes the settings of a shared link. Its URL stays the same.
 package struct ChangeDriveLink: DriveCommand {

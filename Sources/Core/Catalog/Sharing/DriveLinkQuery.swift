@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Looks up a shared link by token. The result is absent if the link has expired or was revoked.
 package struct DriveLinkQuery: Query {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The names that a user's mounts previously had. A device may still have a folder with such a
 /// name, and its files must not end up in a different share.

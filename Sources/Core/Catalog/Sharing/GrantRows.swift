@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The roles that users and teams have on items in drives that they don't own.
 enum GrantRows: SlotRowKind {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of the grants on an item and its visible ancestors, from the top down, or,
 /// without a path, of all grants in the drive.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// An item from another drive that sync clients see, under `name`, in the root of the user's own
 /// drive.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of the links to an item and its descendants, which a move to another drive
 /// would revoke. Editors may perform such a move, but only see the number of links.

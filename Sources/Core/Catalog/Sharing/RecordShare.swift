@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Applies a `ShareNotice` from a drive's group to the recipient's list of shares. A new share is
 /// pending, and the recipient is notified.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Revokes one page of the links to a deleted item and its descendants, so that restoring it
 /// doesn't revive them. This is the last step of a move to another drive.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Grants or revokes a role on an item. The recipient's group is informed through a `ShareNotice`.
 package struct SetGrant: DriveCommand {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// An entry in a user's list of items shared with them. It is informational: the drive's group
 /// authorizes all access.

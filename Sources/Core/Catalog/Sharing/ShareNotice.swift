@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The cluster-wide ID of an item.
 package struct DriveItem: Hashable, Sendable {

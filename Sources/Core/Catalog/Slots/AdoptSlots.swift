@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Makes the group the owner of slots that either had no owner, or whose rows it has imported in
 /// this epoch.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 extension CatalogView {
     func value(of row: SlotRowName) throws(StoreError) -> [UInt8]? {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Prepares to import slots. The group erases its old rows of them, a bounded number per command,
 /// and from then on refuses rows from earlier attempts.

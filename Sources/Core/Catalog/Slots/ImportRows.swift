@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Imports a batch of rows for slots that the group is about to adopt. The rows are invisible to
 /// requests until then.

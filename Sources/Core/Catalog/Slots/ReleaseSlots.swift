@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Gives up ownership of slots, so that another group can adopt them in `epoch`. The group must own
 /// them in the preceding epoch.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Raises the epoch in which the group owns slots, so that commands from earlier attempts can't
 /// release them. Slots that were already released are reclaimed with all their rows. Propose it

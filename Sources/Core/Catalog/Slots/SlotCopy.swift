@@ -1,5 +1,5 @@
-package import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Copies the rows of slots in batches while they are being written. If the receiver applies the
 /// batches in order, then once `isFinished` it has the rows as of the last batch.

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The progress of an import. The row exists from an attempt's first `ClearImport` until the group
 /// adopts the slots.

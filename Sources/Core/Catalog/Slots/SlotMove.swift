@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A move of slots between groups, as recorded in group 0's table.
 ///

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns the group's ownership of a slot, or `.absent` if it never owned it.
 package struct SlotQuery: Query {

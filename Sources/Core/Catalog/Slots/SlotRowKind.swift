@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// A kind of row that belongs to a slot and moves with it between groups.
 ///

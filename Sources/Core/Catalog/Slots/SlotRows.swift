@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Writes and erases slot rows together with their index entries. Requests never see rows that are
 /// being imported or dropped, because every command and query first checks slot ownership.

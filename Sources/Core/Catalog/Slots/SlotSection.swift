@@ -1,5 +1,5 @@
-package import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Identifies a `SlotRowKind` in commands and rows.
 package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable, Sendable {

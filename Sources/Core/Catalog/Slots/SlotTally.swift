@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// An additive checksum of a set of slots. Different sets collide with a probability of 2^-64.
 ///

@@ -1,5 +1,5 @@
-internal import OrderedStorage
-package import Primitives
+import OrderedStorage
+import Primitives
 
 /// Updates slot ownership. A group's own rows are authoritative; group 0's table is only a hint.
 struct Slots {

@@ -1,7 +1,7 @@
-package import OrderedStorage
-package import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// Creates a cluster from the state prepared by `holdfast init`. It is group 0's first command.
 package struct Bootstrap: Command {

@@ -1,6 +1,6 @@
-package import Primitives
-package import Signing
-internal import Wire
+import Primitives
+import Signing
+import Wire
 
 /// The operator's settings for a cache node. They are part of its `NodeRecord`, so the node can't
 /// change them.

@@ -1,6 +1,6 @@
-package import Placement
-package import Primitives
-internal import Wire
+import Placement
+import Primitives
+import Wire
 
 /// The versions of group 0's tables that a node already has.
 package struct TableVersions: Equatable, Sendable {

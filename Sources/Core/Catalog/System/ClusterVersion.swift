@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The set of stored and wire formats that a cluster may use, like CockroachDB's cluster version.
 ///

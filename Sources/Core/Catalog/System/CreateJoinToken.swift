@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Reserves a node ID for the holder of a join token, and deletes the tokens that have expired.
 package struct CreateJoinToken: Command {

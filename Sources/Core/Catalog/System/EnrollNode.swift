@@ -1,7 +1,7 @@
-package import OrderedStorage
-internal import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// Records the key of a node, once. For a new node, that uses up its join token and creates its
 /// record. A node that was created with a certificate has a record already, and the meta node that

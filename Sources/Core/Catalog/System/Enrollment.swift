@@ -1,7 +1,7 @@
-internal import OrderedStorage
-internal import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// A row in group 0 that says who may get the certificate of a node.
 package enum Enrollment: Equatable, Sendable {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns a node's record and enrollment. Either may be missing.
 package struct EnrollmentQuery: Query {

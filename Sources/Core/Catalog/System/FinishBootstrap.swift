@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Removes the first access key from group 0 once its data group has stored it. Otherwise group 0
 /// could restore the key after it was deleted.

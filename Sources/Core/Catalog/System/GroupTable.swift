@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The slots and voters of each group, as kept by group 0. It is only a hint: each group's own rows
 /// determine which slots it owns, and it refuses requests for others.

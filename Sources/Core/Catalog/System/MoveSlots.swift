@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Starts moving a range of slots to a group, with one move per range of another owner. Repeating
 /// the command returns the same moves.

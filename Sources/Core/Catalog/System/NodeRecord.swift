@@ -1,6 +1,6 @@
-package import Placement
-package import Primitives
-internal import Wire
+import Placement
+import Primitives
+import Wire
 
 /// A node's row in group 0.
 package struct NodeRecord: Equatable, Sendable {

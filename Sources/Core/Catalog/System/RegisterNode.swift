@@ -1,7 +1,7 @@
-package import OrderedStorage
-internal import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// Adds a node, or changes an existing node's state or cache site. A new node's ID must exceed
 /// every ID used before. Removal is permanent.

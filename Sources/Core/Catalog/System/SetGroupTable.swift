@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Replaces the table's groups and slot assignments if `expected` is still its version. Slot moves
 /// in progress are unaffected.

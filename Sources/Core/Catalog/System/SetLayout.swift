@@ -1,7 +1,7 @@
-package import OrderedStorage
-package import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// Replaces the layout, if `expected` is still the current version.
 package struct SetLayout: Command {

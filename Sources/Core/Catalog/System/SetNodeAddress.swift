@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Records the address at which the other nodes dial a node. Only that node may propose it.
 package struct SetNodeAddress: Command {

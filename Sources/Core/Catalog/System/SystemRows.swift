@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Updates group 0's group table and counters.
 struct SystemRows {

@@ -1,7 +1,7 @@
-package import OrderedStorage
-internal import Placement
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
 
 /// Returns those of the layout, group table and node list that are newer than the known versions,
 /// or `.absent` before bootstrap.

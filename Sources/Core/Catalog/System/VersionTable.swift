@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Group 0's record of the cluster's version, and of the newest version that each node supports.
 package struct VersionTable: Equatable, Sendable {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Stores the thumbnails of a file's content, or records that none can be generated.
 package struct StoreThumbnail: Command {

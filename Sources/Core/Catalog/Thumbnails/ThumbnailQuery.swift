@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns the thumbnail of a file that the subject may read.
 package struct ThumbnailQuery: Query {

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The thumbnails of files, by manifest. Versions and copies with the same content share them, and
 /// they are deleted with the content.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Tells a group that the date is correct, which it can't know by itself.
 package enum AdjustClock: Command {

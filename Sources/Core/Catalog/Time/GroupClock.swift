@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// What a leader's clocks show.
 package struct ClockReading: Equatable, Sendable {

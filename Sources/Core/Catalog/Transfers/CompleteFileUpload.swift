@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Turns a `FileUpload` into a file once all its chunks have arrived. Repeating the command returns
 /// the same file.

@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// A drive's index of its large files by content hash. An upload of such content needs no bytes.
 enum ContentIndex {

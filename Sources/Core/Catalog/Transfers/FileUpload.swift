@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A resumable upload of a file, which may take days. It is built on a multipart upload, with one
 /// part per chunk.

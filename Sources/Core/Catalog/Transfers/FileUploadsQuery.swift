@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of the unfinished file uploads in a drive.
 package struct FileUploadsQuery: PagedQuery {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Gives a `FileUpload` parts that consist of chunks of its base, so that no data is sent or read.
 ///

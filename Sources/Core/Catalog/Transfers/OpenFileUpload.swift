@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Starts a resumable `FileUpload`, or returns an unfinished one with the same destination and
 /// fingerprint. If the `ContentIndex` has the content, the upload is finished at once.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns the uploads that have received no part since `time`, longest idle first.
 package struct AbandonedUploadsQuery: Query {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Aborts an upload. The sweep releases its parts later.
 package struct AbortUpload: Command {

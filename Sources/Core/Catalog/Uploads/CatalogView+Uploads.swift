@@ -1,5 +1,5 @@
-package import OrderedStorage
-package import Primitives
+import OrderedStorage
+import Primitives
 
 /// Uploads, their parts, and the sweep's queues.
 extension CatalogView {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Assembles an upload's parts into the object's current version. The number of rows written is
 /// independent of the number of parts.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Opens a multipart upload. Any edge may then store its parts, concurrently and in any order.
 package struct OpenUpload: Command {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Stores a part of an upload, replacing any part with the same number.
 package struct PutPart: Command {

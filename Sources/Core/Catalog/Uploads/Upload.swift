@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// Identifies an upload within its bucket. The value is the version of the command that opened it,
 /// and also the ID of the manifest that holds its parts and later becomes the object's.

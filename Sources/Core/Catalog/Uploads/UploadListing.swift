@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A request for one page of a bucket's open uploads (Amazon S3, ListMultipartUploads), in byte
 /// order of their keys and then in the order they were opened.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of an upload's parts, or `.absent` if the upload isn't open.
 package struct UploadPartsQuery: Query {

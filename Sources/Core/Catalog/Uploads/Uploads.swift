@@ -1,5 +1,5 @@
-internal import OrderedStorage
-internal import Primitives
+import OrderedStorage
+import Primitives
 
 /// Updates the rows of uploads. Part rows belong to the object's future manifest instead.
 struct Uploads {

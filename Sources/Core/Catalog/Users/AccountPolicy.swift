@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The rules that administrators set for all accounts.
 package struct AccountPolicy: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import Primitives
+import Primitives
 
 /// The secret of a session, invitation or link, in the form `hf_SLOT_RANDOM`. The slot identifies
 /// the group that can verify it. That group stores only its `TokenHash`.

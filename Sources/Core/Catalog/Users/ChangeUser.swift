@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Updates an account. Users may change their own profile, and administrators anything. Disabling a
 /// user suspends all their credentials.

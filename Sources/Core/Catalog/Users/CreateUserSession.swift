@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Signs a user in. Only the leader proposes this, after verifying the password itself.
 package struct CreateUserSession: Command {

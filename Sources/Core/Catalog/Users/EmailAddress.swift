@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// An email address in ASCII lower case, which is how addresses are compared.
 package struct EmailAddress: Hashable, Sendable, CustomStringConvertible {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// The items that a user has starred, newest first. They may be in any drive. The list grants
 /// nothing, so it may name items that the user can no longer see.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A single-use token that lets a user set a password. An administrator sends it as a link.
 package struct Invitation: Equatable, Sendable {

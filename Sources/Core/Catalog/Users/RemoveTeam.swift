@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Permanently deletes a team, after its members and drives have been removed. The name is never
 /// reused.

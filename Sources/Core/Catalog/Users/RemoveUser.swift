@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Permanently deletes a user, and transfers or deletes their personal drive. The name is never
 /// reused. If the user is already deleted, only the drive is affected.

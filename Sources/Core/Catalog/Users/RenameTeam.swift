@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Sets a team's display name. Administrators and the team's managers may do this.
 package struct RenameTeam: Command {

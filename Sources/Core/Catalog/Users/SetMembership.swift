@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Updates a team's member list. The authoritative role is in the user's row: see `SetMembership`.
 package struct SetTeamMember: Command {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Sets a user's password, and revokes their sessions and access keys. Users may change their own
 /// password shortly after entering the old one.

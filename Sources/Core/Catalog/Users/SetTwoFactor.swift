@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Enables or disables two-factor authentication. Users may do this for themselves shortly after
 /// signing in. Administrators can only disable it, for a user who has lost their authenticator.

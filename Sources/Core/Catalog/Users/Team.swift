@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A named group of users. Each membership is stored in the user's row, and mirrored in `members`.
 package struct Team: Equatable, Sendable {

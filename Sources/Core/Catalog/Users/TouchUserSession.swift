@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Records the use of a session, and renews its lifetime, so that a device stays signed in
 /// while it syncs. Edges send it at most once per `CatalogLimits.sessionUseInterval`.

@@ -1,6 +1,6 @@
-internal import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// A user's two-factor authentication settings: a TOTP secret (RFC 6238, 30-second steps) and
 /// single-use recovery codes.

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns a user's two-factor authentication settings. The result is absent if it is disabled.
 package struct TwoFactorQuery: Query {

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// The name of a user or team: a `BucketName` of at most 40 characters. It never changes, and is
 /// also the name of their first drive.

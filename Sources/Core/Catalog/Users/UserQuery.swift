@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns a user. Edges don't receive the password verifier, only its salt and cost, so that they
 /// can do the expensive part of checking a password.

@@ -1,5 +1,5 @@
-package import Primitives
-internal import Wire
+import Primitives
+import Wire
 
 /// A user's signed-in device or application. The cluster stores only the hash of its token.
 package struct UserSession: Equatable, Sendable {

@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Looks up a session and its user by token. The result is absent if the session has expired or was
 /// revoked, or the user is disabled.

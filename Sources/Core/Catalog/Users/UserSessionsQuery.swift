@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns a user's sessions that are neither expired nor revoked.
 package struct UserSessionsQuery: Query {

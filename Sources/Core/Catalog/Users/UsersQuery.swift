@@ -1,6 +1,6 @@
-package import OrderedStorage
-package import Primitives
-internal import Wire
+import OrderedStorage
+import Primitives
+import Wire
 
 /// Returns one page of the users in this Raft group, ordered by slot and name.
 package struct UsersQuery: Query {
