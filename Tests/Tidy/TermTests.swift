@@ -18,13 +18,13 @@ struct TermTests {
         return #"\#(self.wordStart)(?i:\#(term.replacing(" ", with: "[ _-]?")))(?![a-z])"#
     }
 
-    /// Stored data and other projects' protocols keep their words. A comment marks them.
+    /// Other projects' protocols keep their words. A comment marks them.
     private static func isExempt(_ match: SourceTree.Match) throws -> Bool {
         if match.path.hasSuffix("banned-terms.txt") || match.path.contains("/Recordings/") {
             return true
         }
         let lines = try Checkout.text(match.path).components(separatedBy: "\n")
-        return lines[max(0, match.line - 2)..<match.line].contains { $0.contains("legacy name") }
+        return lines[max(0, match.line - 2)..<match.line].contains { $0.contains("Quoted from") }
     }
 
     @Test func `the repository uses the field's standard terms`() throws {

@@ -1410,8 +1410,7 @@ paths:
     post:
       summary: Get the URL of an existing link. Managers only
       description: >-
-        Each call is recorded in the drive's audit log as linkCopied. A link that isn't copyable gets 409 with the type
-        link-not-copyable.
+        Each call is recorded in the drive's audit log as linkCopied.
       responses:
         "200":
           description: The link's URL
@@ -2505,7 +2504,7 @@ components:
         path: {type: string}
     LinkSettings:
       type: object
-      required: [id, label, created_by, created_at, expires_at, password, copyable, role, downloads, max_downloads]
+      required: [id, label, created_by, created_at, expires_at, password, role, downloads, max_downloads]
       properties:
         id: {type: string}
         label: {type: string, description: Visible only to managers}
@@ -2514,7 +2513,6 @@ components:
         created_at: {type: string, format: date-time}
         expires_at: {type: string, format: date-time, nullable: true}
         password: {type: boolean, description: Whether the link requires a password}
-        copyable: {type: boolean, description: "Whether its URL can be shown again. Older releases didn't store it"}
         role: {$ref: "#/components/schemas/LinkRole"}
         downloads:
           type: integer

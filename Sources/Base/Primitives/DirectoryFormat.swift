@@ -1,7 +1,7 @@
 /// The format of a node's data directory as a whole.
 package enum DirectoryFormat {
     /// The end of the directory's `node` file.
-    package static let suffix = " format 2"
+    package static let suffix = " format 3"
 
     /// Returns the error message for a directory in another format.
     package static func refusal(of directory: String) -> String {

@@ -11,17 +11,17 @@ import Primitives
 import Wire
 
 /// One complete backup. Its file is written last, so everything that it refers to is durable.
-package struct BackupRecord: Sendable {
+@Wire package struct BackupRecord: WireMessage {
     /// The state of one group at one log index.
-    package struct Group: Equatable, Sendable {
+    @Wire package struct Group: WireMessage, Equatable {
         package let id: GroupID
         /// The log index and log time of the rows.
         package let applied: AppliedPosition
         /// The slots that the group owned, in order. Ignore its rows of other slots, which belong
         /// to a move in progress.
-        package let slots: [SlotRange]
+        @Limit(Slot.count) package let slots: [SlotRange]
         /// The blob that lists the `Page`s of each family, in the order of `CatalogFamilies.all`.
-        let pageLists: [BlobID]
+        @Limit(RepositoryFormat.maxBlobBytes) let pageLists: [BlobID]
     }
 
     /// When the backup began, by the cluster's clock. It has every write acknowledged before.
@@ -32,7 +32,7 @@ package struct BackupRecord: Sendable {
     /// The keys that wrap the secrets in the rows.
     package let masterKeys: MasterKeyRing
     /// All groups in ascending order, starting with group 0. Each slot is in exactly one.
-    package let groups: [Group]
+    @Limit(CatalogLimits.groups) package let groups: [Group]
     /// The size of all rows and chunks, including those that earlier backups have too.
     package let sizeBytes: UInt64
 
@@ -57,48 +57,13 @@ package struct BackupRecord: Sendable {
     }
 }
 
-extension BackupRecord: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.time.milliseconds)
-        writer.write(self.position.milliseconds)
-        writer.writeString(self.masterKeys.text)
-        writer.writeArray(self.groups) { $1.encode(into: &$0) }
-        writer.write(self.sizeBytes)
-    }
+extension MasterKeyRing {
+    fileprivate func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.time = Timestamp(milliseconds: try reader.read())
-        self.position = Timestamp(milliseconds: try reader.read())
+    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         let text = try reader.readString(field: "master keys", limit: 4096)
-        do { self.masterKeys = try MasterKeyRing(text: text) } catch {
+        do { self = try MasterKeyRing(text: text) } catch {
             throw .invalid(field: "master keys", offset: reader.offset)
-        }
-        self.groups = try reader.readAll("groups")
-        self.sizeBytes = try reader.read()
-    }
-}
-
-extension BackupRecord.Group: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.id.rawValue)
-        self.applied.encode(into: &writer)
-        writer.writeArray(self.slots) { $1.encode(into: &$0) }
-        writer.writeArray(self.pageLists) { $1.encode(into: &$0) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.id = GroupID(try reader.read(UInt32.self))
-        self.applied = try AppliedPosition(from: &reader)
-        self.slots = try reader.readAll("slots")
-        self.pageLists = try reader.readAll("page lists")
-    }
-}
-
-extension ByteReader {
-    /// Reads an array that only the size of the input bounds.
-    mutating func readAll<Element: WireMessage>(_ field: String) throws(FormatError) -> [Element] {
-        try self.readArray(field: field, limit: self.remaining) { reader throws(FormatError) in
-            try Element(from: &reader)
         }
     }
 }

@@ -45,22 +45,10 @@ package struct RowCursor: Sendable {
 }
 
 /// A chunk's encrypted frames.
-package struct SealedChunk: Equatable, Sendable {
-    package let frames: [SealedFrame]
+@Wire package struct SealedChunk: WireMessage, Equatable {
+    @Limit(SegmentFormat.maxFrames) package let frames: [SealedFrame]
     /// The frames, concatenated.
-    package let bytes: [UInt8]
-}
+    @Limit(RepositoryFormat.maxBlobBytes) package let bytes: [UInt8]
 
-extension SealedChunk: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeArray(self.frames) { $1.encode(into: &$0) }
-        writer.writeRaw(self.bytes)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.frames = try reader.readArray(field: "frames", limit: SegmentFormat.maxFrames) {
-            reader throws(FormatError) in try SealedFrame(from: &reader)
-        }
-        self.bytes = Array(try reader.readRaw(self.frames.sealedBytes))
-    }
+    private var isWellFormed: Bool { self.bytes.count == self.frames.sealedBytes }
 }

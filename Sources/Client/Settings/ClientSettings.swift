@@ -21,7 +21,6 @@ package struct ClientSettings: Sendable {
     package static let fileNames = [
         "edges", "key", "secret", "secret-file", "token", "user", "ca", "admin", "jobs", "part-mib",
         "upload-limit", "download-limit",
-        "person",  // legacy name of "user" in saved sessions
     ]
 
     /// The maximum size of a settings, certificate or secret file.

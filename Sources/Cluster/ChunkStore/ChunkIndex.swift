@@ -82,9 +82,9 @@ package struct ChunkIndex: Sendable {
     }
 
     static let chunks = Family(index: 0, name: "chunks")
-    static let metadata = Family(index: 1, name: "facts")  // A legacy name on disk.
+    static let metadata = Family(index: 1, name: "metadata")
     static let segments = Family(index: 2, name: "segments")
-    static let dead = Family(index: 3, name: "remains")  // A legacy name on disk.
+    static let dead = Family(index: 3, name: "dead")
     package static let options = StoreOptions(
         families: [chunks, metadata, segments, dead], isLogged: false)
     private static let watermarkKey = Array("watermark".utf8)
@@ -304,10 +304,10 @@ extension ChunkIndex {
     }
 
     private static func dead(_ key: [UInt8], _ value: [UInt8]) throws(StoreError) -> DeadRecord {
-        let recordBytes = try Self.reading("remains", value) {
+        let recordBytes = try Self.reading("dead", value) {
             reader throws(FormatError) -> UInt32 in try reader.read()
         }
-        return try Self.reading("remains", key, version: nil) { reader throws(FormatError) in
+        return try Self.reading("dead", key, version: nil) { reader throws(FormatError) in
             let name = ChunkName(
                 high: try reader.readBigEndian(), low: try reader.readBigEndian())
             let position = Position(

@@ -68,18 +68,6 @@ package struct ClockFollower: Sendable {
 }
 
 /// A meta node's wall clock reading.
-package struct ClockResponse: WireMessage, Equatable, Sendable {
+@Wire package struct ClockResponse: WireMessage, Equatable {
     package let wall: Timestamp
-
-    package init(wall: Timestamp) { self.wall = wall }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        writer.write(UInt64(bitPattern: self.wall.milliseconds))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(1)
-        self.wall = Timestamp(milliseconds: Int64(bitPattern: try reader.read()))
-    }
 }

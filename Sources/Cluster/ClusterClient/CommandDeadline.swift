@@ -31,17 +31,3 @@ extension ClockView {
         return now > deadline
     }
 }
-
-extension ByteWriter {
-    mutating func write(deadline: Timestamp?) {
-        self.writeOptional(deadline) { $0.write(UInt64(bitPattern: $1.milliseconds)) }
-    }
-}
-
-extension ByteReader {
-    mutating func readDeadline() throws(FormatError) -> Timestamp? {
-        try self.readOptional { reader throws(FormatError) in
-            Timestamp(milliseconds: Int64(bitPattern: try reader.read()))
-        }
-    }
-}

@@ -4,97 +4,29 @@ import Primitives
 import Wire
 
 /// Long-polls a replica for the invalidations of the entries after an index.
-package struct FollowRequest: WireMessage, Equatable {
+@Wire package struct FollowRequest: WireMessage, Equatable {
     package let group: GroupID
     package let after: LogIndex
-
-    package init(group: GroupID, after: LogIndex) {
-        self.group = group
-        self.after = after
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        writer.write(self.group.rawValue)
-        writer.write(self.after.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(1)
-        self.group = GroupID(try reader.read())
-        self.after = try reader.readIndex()
-    }
 }
 
 /// The response to a request for cache invalidations.
-package enum FollowResponse: WireMessage, Equatable {
-    case invalidations(InvalidationUpdate)
+@Wire package enum FollowResponse: WireMessage, Equatable {
+    @Tag(1) case invalidations(InvalidationUpdate)
     /// The replica has applied nothing after the requested index.
-    case nothing
-    case refused(GroupRefusal)
-
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .invalidations(let update):
-            writer.write(UInt8(1))
-            update.encode(into: &writer)
-        case .nothing: writer.write(UInt8(2))
-        case .refused(let refusal):
-            writer.write(UInt8(3))
-            refusal.encode(into: &writer)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 1: self = .invalidations(try InvalidationUpdate(from: &reader))
-        case 2: self = .nothing
-        case 3: self = .refused(try GroupRefusal(from: &reader))
-        default: throw .invalid(field: "answer", offset: reader.offset - 1)
-        }
-    }
+    @Tag(2) case nothing
+    @Tag(3) case refused(GroupRefusal)
 }
 
 /// Asks a leader for its commit index, confirmed after the request arrived (Raft thesis §6.4). A
 /// state that has applied this index reflects every write acknowledged before.
-package struct ReadIndexRequest: WireMessage, Equatable {
+@Wire package struct ReadIndexRequest: WireMessage, Equatable {
     package let group: GroupID
-    package init(group: GroupID) { self.group = group }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        writer.write(self.group.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(1)
-        self.group = GroupID(try reader.read())
-    }
 }
 
 /// The response to a request for a read index.
-package enum ReadIndexResponse: WireMessage, Equatable {
-    case index(LogIndex)
-    case refused(GroupRefusal)
-
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .index(let index):
-            writer.write(UInt8(1))
-            writer.write(index.rawValue)
-        case .refused(let refusal):
-            writer.write(UInt8(2))
-            refusal.encode(into: &writer)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 1: self = .index(try reader.readIndex())
-        case 2: self = .refused(try GroupRefusal(from: &reader))
-        default: throw .invalid(field: "answer", offset: reader.offset - 1)
-        }
-    }
+@Wire package enum ReadIndexResponse: WireMessage, Equatable {
+    @Tag(1) case index(LogIndex)
+    @Tag(2) case refused(GroupRefusal)
 }
 
 extension NameHash {

@@ -7,26 +7,18 @@ import Wire
 
 /// A group's rows at one log index, which a meta node has pinned for the holder of the
 /// `BackupLease`. It lasts until it is closed, the lease ends or the node stops.
-package struct GroupView: Equatable, Sendable {
+@Wire package struct GroupView: WireMessage, Equatable {
     /// How long one read may take.
     private static let readTimeout = Duration.seconds(30)
 
     package let group: GroupID
-    let node: NodeID
+    package let node: NodeID
     /// A random number, so that a read can't reach a later view of the same group.
-    let id: UInt64
+    package let id: UInt64
     package let applied: AppliedPosition
     /// The slots that the group owns, in order.
-    package let slots: [SlotRange]
+    @Limit(Slot.count) package let slots: [SlotRange]
     package let masterKeys: MasterKeys
-
-    package init(
-        group: GroupID, node: NodeID, id: UInt64, applied: AppliedPosition, slots: [SlotRange],
-        masterKeys: MasterKeys
-    ) {
-        (self.group, self.node, self.id) = (group, node, id)
-        (self.applied, self.slots, self.masterKeys) = (applied, slots, masterKeys)
-    }
 
     /// Has the group's leader pin a view with every write that was acknowledged before the call.
     ///
@@ -76,105 +68,43 @@ package struct GroupView: Equatable, Sendable {
 }
 
 /// A call of the kind `MetaCallKind.view`.
-package struct ViewCall: WireMessage, Equatable {
-    package enum Action: Equatable, Sendable {
-        case open(holder: UInt64)
-        case read(UInt64, Family, start: [UInt8])
-        case close(UInt64)
+@Wire package struct ViewCall: WireMessage, Equatable {
+    @Wire package enum Action: WireMessage, Equatable {
+        @Tag(1) case open(holder: UInt64)
+        @Tag(2) @Limit(PeerLimits.headLimitBytes) case read(UInt64, Family, start: [UInt8])
+        @Tag(3) case close(UInt64)
     }
 
     package let group: GroupID
     package let action: Action
 
     var request: PeerRequest { PeerRequest(kind: MetaCallKind.view, head: self.encoded) }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.group.rawValue)
-        switch self.action {
-        case .open(let holder):
-            writer.write(UInt8(1))
-            writer.write(holder)
-        case .read(let id, let family, let start):
-            writer.write(UInt8(2))
-            writer.write(id)
-            writer.write(UInt8(family.index))
-            writer.writeBytes(start)
-        case .close(let id):
-            writer.write(UInt8(3))
-            writer.write(id)
-        }
-    }
-}
-
-extension ViewCall {
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.group = GroupID(try reader.read(UInt32.self))
-        let tag = try reader.read(UInt8.self)
-        let number = try reader.read(UInt64.self)
-        switch tag {
-        case 1: self.action = .open(holder: number)
-        case 2:
-            let index = Int(try reader.read(UInt8.self))
-            guard index < CatalogFamilies.all.count else {
-                throw .invalid(field: "family", offset: reader.offset - 1)
-            }
-            let start = Array(try reader.readBytes(field: "start"))
-            self.action = .read(number, CatalogFamilies.all[index], start: start)
-        case 3: self.action = .close(number)
-        default: throw .invalid(field: "action", offset: 4)
-        }
-    }
 }
 
 /// The response to a `ViewCall`.
-package enum ViewResponse: WireMessage, Equatable {
-    case opened(GroupView)
-    case rows([KeyValue])
-    case refused(GroupRefusal)
+@Wire package enum ViewResponse: WireMessage, Equatable {
+    @Tag(1) case opened(GroupView)
+    @Tag(2) @Limit(PeerLimits.bodyLimitBytes) case rows([KeyValue])
+    @Tag(3) case refused(GroupRefusal)
+}
 
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .opened(let view):
-            writer.write(UInt8(1))
-            writer.write(view.group.rawValue)
-            writer.write(view.node.rawValue)
-            writer.write(view.id)
-            view.applied.encode(into: &writer)
-            writer.writeArray(view.slots) { $1.encode(into: &$0) }
-            view.masterKeys.encode(into: &writer)
-        case .rows(let rows):
-            writer.write(UInt8(2))
-            writer.writeArray(rows) {
-                $0.writeBytes($1.key)
-                $0.writeBytes($1.value)
-            }
-        case .refused(let refusal):
-            writer.write(UInt8(3))
-            refusal.encode(into: &writer)
-        }
+extension Family {
+    fileprivate func encode(into writer: inout ByteWriter) { writer.write(UInt8(self.index)) }
+
+    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
+        let index = Int(try reader.read(UInt8.self))
+        try reader.check(index, field: "family", limit: CatalogFamilies.all.count - 1)
+        self = CatalogFamilies.all[index]
+    }
+}
+
+extension KeyValue {
+    fileprivate func encode(into writer: inout ByteWriter) {
+        writer.writeBytes(self.key)
+        writer.writeBytes(self.value)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 1:
-            self = .opened(
-                GroupView(
-                    group: GroupID(try reader.read(UInt32.self)),
-                    node: NodeID(try reader.read(UInt32.self)), id: try reader.read(),
-                    applied: try AppliedPosition(from: &reader),
-                    slots: try reader.readArray(field: "slots", limit: Slot.count) {
-                        reader throws(FormatError) in try SlotRange(from: &reader)
-                    }, masterKeys: try MasterKeys(from: &reader)))
-        case 2:
-            let limit = reader.remaining
-            self = .rows(
-                try reader.readArray(field: "rows", limit: limit) { reader throws(FormatError) in
-                    KeyValue(
-                        key: Array(try reader.readBytes(field: "key", limit: limit)),
-                        value: Array(try reader.readBytes(field: "value", limit: limit)))
-                })
-        case 3: self = .refused(try GroupRefusal(from: &reader))
-        default: throw .invalid(field: "answer", offset: 0)
-        }
+    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(key: Array(try reader.readBytes()), value: Array(try reader.readBytes()))
     }
 }

@@ -59,75 +59,26 @@ package enum MetaCallRefusal {
 
 /// Asks a group's leader to propose commands. They travel encoded, so that the leader decodes them
 /// outside its event loop.
-package struct ProposeRequest: WireMessage, Equatable {
+@Wire package struct ProposeRequest: WireMessage, Equatable {
     package static let maxCommands = 1024
     package let group: GroupID
     /// Encoded `CatalogCommand`s.
-    package let commands: [[UInt8]]
+    @Limit(Self.maxCommands, PeerLimits.bodyLimitBytes) package let commands: [[UInt8]]
     /// See `CommandDeadline`.
-    package let deadline: Timestamp?
-
-    package init(group: GroupID, commands: [[UInt8]], deadline: Timestamp? = nil) {
-        self.group = group
-        self.commands = commands
-        self.deadline = deadline
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        writer.write(self.group.rawValue)
-        writer.writeArray(self.commands) { $0.writeBytes($1) }
-        writer.write(deadline: self.deadline)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(1)
-        self.group = GroupID(try reader.read())
-        self.commands = try reader.readArray(
-            field: "commands", limit: Self.maxCommands
-        ) { reader throws(FormatError) in Array(try reader.readBytes(field: "command")) }
-        self.deadline = try reader.readDeadline()
-    }
+    package private(set) var deadline: Timestamp?
 }
 
 /// The reason why a group rejected a request. It had no effect and can be retried.
-package enum GroupRefusal: WireMessage, Equatable {
+@Wire package enum GroupRefusal: WireMessage, Equatable {
     /// This node is not the leader. `hint` may be.
-    case notLeader(hint: NodeID?)
-    case overloaded
+    @Tag(1) case notLeader(hint: NodeID?)
+    @Tag(2) case overloaded
     /// This node has no replica of the group.
-    case noSuchGroup
+    @Tag(3) case noSuchGroup
     /// The read did not complete in time, or the command arrived after its deadline.
-    case timedOut
+    @Tag(4) case timedOut
     /// The command would grow the state, and too few voters have disk space left.
-    case diskFull
-
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .notLeader(let hint):
-            writer.write(UInt8(1))
-            writer.writeOptional(hint) { $0.write($1.rawValue) }
-        case .overloaded: writer.write(UInt8(2))
-        case .noSuchGroup: writer.write(UInt8(3))
-        case .timedOut: writer.write(UInt8(4))
-        case .diskFull: writer.write(UInt8(5))
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 1:
-            self = .notLeader(
-                hint: try reader.readOptional { reader throws(FormatError) in
-                    NodeID(try reader.read())
-                })
-        case 2: self = .overloaded
-        case 3: self = .noSuchGroup
-        case 4: self = .timedOut
-        case 5: self = .diskFull
-        default: throw .invalid(field: "refusal", offset: reader.offset - 1)
-        }
-    }
+    @Tag(5) case diskFull
 }
 
 extension GroupRefusal: CustomStringConvertible {
@@ -143,35 +94,10 @@ extension GroupRefusal: CustomStringConvertible {
 }
 
 /// A leader's response to proposed commands.
-package enum ProposeResponse: WireMessage, Equatable {
+@Wire package enum ProposeResponse: WireMessage, Equatable {
     /// The commands were applied. The results are in the same order.
-    case applied(at: LogIndex, results: [CommandResult])
-    case refused(GroupRefusal)
-
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .applied(let index, let results):
-            writer.write(UInt8(1))
-            writer.write(index.rawValue)
-            CommandResult.write(results, into: &writer)
-        case .refused(let refusal):
-            writer.write(UInt8(2))
-            refusal.encode(into: &writer)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 1:
-            let index = try reader.readIndex()
-            self = .applied(
-                at: index,
-                results: try CommandResult.readAll(
-                    from: &reader, limit: ProposeRequest.maxCommands))
-        case 2: self = .refused(try GroupRefusal(from: &reader))
-        default: throw .invalid(field: "answer", offset: reader.offset - 1)
-        }
-    }
+    @Tag(1) @Limit(ProposeRequest.maxCommands) case applied(at: LogIndex, results: [CommandResult])
+    @Tag(2) case refused(GroupRefusal)
 }
 
 extension ProposeResponse {
@@ -206,7 +132,7 @@ extension PeerResponse {
 }
 
 /// The consistency of a read. The raw values are part of the wire protocol.
-package enum Freshness: UInt8, Sendable {
+package enum Freshness: UInt8, WireMessage {
     /// Reflects every write acknowledged before the query arrived (Raft thesis §6.4).
     case linearizable = 1
     /// Reads any replica's state, which may be stale.
@@ -218,60 +144,15 @@ package enum Freshness: UInt8, Sendable {
 }
 
 /// A request to run a query in a group.
-package struct QueryRequest: WireMessage, Equatable {
+@Wire package struct QueryRequest: WireMessage, Equatable {
     package let group: GroupID
     package let freshness: Freshness
     package let query: AnyQuery
-
-    package init(group: GroupID, freshness: Freshness, query: AnyQuery) {
-        self.group = group
-        self.freshness = freshness
-        self.query = query
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        writer.write(self.group.rawValue)
-        writer.write(self.freshness.rawValue)
-        self.query.encode(into: &writer)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(1)
-        self.group = GroupID(try reader.read())
-        guard let freshness = Freshness(rawValue: try reader.read()) else {
-            throw .invalid(field: "freshness", offset: reader.offset - 1)
-        }
-        self.freshness = freshness
-        self.query = try AnyQuery(from: &reader)
-    }
 }
 
 /// The response to a `QueryRequest`.
-package enum QueryResponse: WireMessage, Equatable {
+@Wire package enum QueryResponse: WireMessage, Equatable {
     /// The answer, from a state that has applied at least `applied`.
-    case answer(CatalogAnswer, applied: LogIndex)
-    case refused(GroupRefusal)
-
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .answer(let answer, let applied):
-            writer.write(UInt8(1))
-            writer.write(applied.rawValue)
-            answer.encode(into: &writer)
-        case .refused(let refusal):
-            writer.write(UInt8(2))
-            refusal.encode(into: &writer)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 1:
-            let applied = try reader.readIndex()
-            self = .answer(try CatalogAnswer(from: &reader), applied: applied)
-        case 2: self = .refused(try GroupRefusal(from: &reader))
-        default: throw .invalid(field: "answer", offset: reader.offset - 1)
-        }
-    }
+    @Tag(1) case answer(CatalogAnswer, applied: LogIndex)
+    @Tag(2) case refused(GroupRefusal)
 }

@@ -1,47 +1,18 @@
+import Catalog
 import PeerTransport
 import Primitives
 import Wire
 
 /// Asks a node whether it leads a group. It is answered from memory, without a heartbeat round.
-package struct ProbeRequest: WireMessage, Equatable {
+@Wire package struct ProbeRequest: WireMessage, Equatable {
     package let group: GroupID
-    package init(group: GroupID) { self.group = group }
-
-    package func encode(into writer: inout ByteWriter) { writer.write(self.group.rawValue) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.group = GroupID(try reader.read())
-    }
 }
 
 /// The response to a `ProbeRequest`.
-package enum ProbeResponse: WireMessage, Equatable {
+@Wire package enum ProbeResponse: WireMessage, Equatable {
     /// All groups that the node leads with a responsive quorum, including the requested one.
-    case leading([GroupID])
-    case refused(GroupRefusal)
-
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .leading(let groups):
-            writer.write(UInt8(1))
-            writer.writeArray(groups) { $0.write($1.rawValue) }
-        case .refused(let refusal):
-            writer.write(UInt8(2))
-            refusal.encode(into: &writer)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 1:
-            self = .leading(
-                try reader.readArray(field: "groups") { reader throws(FormatError) in
-                    GroupID(try reader.read())
-                })
-        case 2: self = .refused(try GroupRefusal(from: &reader))
-        default: throw .invalid(field: "answer", offset: reader.offset - 1)
-        }
-    }
+    @Tag(1) @Limit(CatalogLimits.groups) case leading([GroupID])
+    @Tag(2) case refused(GroupRefusal)
 }
 
 /// A call that travels through a voter. Its response comes back unchanged.

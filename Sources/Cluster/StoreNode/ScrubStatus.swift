@@ -4,9 +4,9 @@ import Wire
 /// The progress of a store's scrubs, and the rules for when they run. Pure.
 ///
 /// A store keeps it in a file, so a restart neither repeats nor skips a scrub.
-package struct ScrubStatus: Equatable, Sendable {
+@Wire package struct ScrubStatus: WireMessage, Equatable {
     /// One scrub: a pass in name order over the chunks that the store had at its start.
-    package struct Pass: Equatable, Sendable {
+    @Wire package struct Pass: WireMessage, Equatable {
         package let started: Timestamp
         /// Whether an operator asked for it, and so it runs at full speed.
         package let isRequested: Bool
@@ -17,12 +17,6 @@ package struct ScrubStatus: Equatable, Sendable {
         /// The last chunk that was passed.
         package var position: ChunkName?
         package var finished: Timestamp?
-
-        package init(started: Timestamp, isRequested: Bool, totalChunks: UInt64) {
-            self.started = started
-            self.isRequested = isRequested
-            self.totalChunks = totalChunks
-        }
 
         /// The progress, which is 100 only at the end.
         package var percent: Int {
@@ -42,8 +36,6 @@ package struct ScrubStatus: Equatable, Sendable {
     /// The last scrub that was completed.
     package var last: Pass?
 
-    package init() {}
-
     /// The bad chunks of the current or the last scrub, which may have found the same ones. A
     /// complete clean scrub resets it.
     package var badChunks: UInt64 { max(self.current?.badChunks ?? 0, self.last?.badChunks ?? 0) }
@@ -61,51 +53,5 @@ package struct ScrubStatus: Equatable, Sendable {
     package mutating func request(totalChunks: UInt64, at now: Timestamp) {
         guard self.current?.isRequested != true else { return }
         self.current = Pass(started: now, isRequested: true, totalChunks: totalChunks)
-    }
-}
-
-extension ScrubStatus: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        for pass in [self.current, self.last] {
-            writer.writeOptional(pass) { $1.encode(into: &$0) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.current = try reader.readOptional(Pass.init(from:))
-        self.last = try reader.readOptional(Pass.init(from:))
-    }
-}
-
-extension ScrubStatus.Pass: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.started.milliseconds)
-        writer.write(self.isRequested)
-        writer.write(self.totalChunks)
-        writer.write(self.checkedChunks)
-        writer.write(self.badChunks)
-        writer.writeOptional(self.position) {
-            $0.write($1.high)
-            $0.write($1.low)
-        }
-        writer.writeOptional(self.finished) { $0.write($1.milliseconds) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.started = Timestamp(milliseconds: try reader.read())
-        self.isRequested = try reader.readBool()
-        self.totalChunks = try reader.read()
-        self.checkedChunks = try reader.read()
-        self.badChunks = try reader.read()
-        self.position = try reader.readOptional { (reader) throws(FormatError) in
-            ChunkName(high: try reader.read(), low: try reader.read())
-        }
-        self.finished = try reader.readOptional { (reader) throws(FormatError) in
-            Timestamp(milliseconds: try reader.read())
-        }
     }
 }

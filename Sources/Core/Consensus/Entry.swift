@@ -5,14 +5,9 @@ import Wire
 ///
 /// Positions are ordered by term first, so the log with the greater last position is the more
 /// up-to-date one (thesis §3.6.1).
-package struct LogPosition: Hashable, Comparable, Sendable, CustomStringConvertible {
+@Wire package struct LogPosition: WireMessage, Hashable, Comparable, CustomStringConvertible {
     package let term: Term
     package let index: LogIndex
-
-    package init(term: Term, index: LogIndex) {
-        self.term = term
-        self.index = index
-    }
 
     /// The position before the first entry.
     package static let zero = LogPosition(term: .zero, index: .zero)
@@ -26,14 +21,9 @@ package struct LogPosition: Hashable, Comparable, Sendable, CustomStringConverti
 
 /// A position and the chain hash of the log through it. A log can continue from an anchor without
 /// the preceding entries.
-package struct LogAnchor: Hashable, Sendable, CustomStringConvertible {
+@Wire package struct LogAnchor: WireMessage, Hashable, CustomStringConvertible {
     package let position: LogPosition
     package let chain: UInt64
-
-    package init(position: LogPosition, chain: UInt64) {
-        self.position = position
-        self.chain = chain
-    }
 
     /// The anchor before the first entry.
     package static let zero = LogAnchor(position: .zero, chain: 0)

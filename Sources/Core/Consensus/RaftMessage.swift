@@ -1,4 +1,5 @@
 import Primitives
+import Wire
 
 /// A message between the replicas of a group. The transport's envelope identifies the group.
 package struct RaftMessage: Hashable, Sendable {
@@ -178,21 +179,15 @@ package struct HeartbeatResponse: Hashable, Sendable {
 }
 
 /// A snapshot that can be fetched from the sender.
-package struct SnapshotOffer: Hashable, Sendable {
+@Wire package struct SnapshotOffer: WireMessage, Hashable {
     /// The snapshot's ID at the sender.
     package let snapshot: SnapshotID
     /// The last entry included in the snapshot.
     package let anchor: LogAnchor
-
-    package init(snapshot: SnapshotID, anchor: LogAnchor) {
-        self.snapshot = snapshot
-        self.anchor = anchor
-    }
 }
 
 /// An identifier that is unique among all snapshots that a node has ever created.
-package struct SnapshotID: Hashable, Sendable, CustomStringConvertible {
-    package let rawValue: UInt64
-    package init(_ rawValue: UInt64) { self.rawValue = rawValue }
+@Wire package struct SnapshotID: WireMessage, Hashable, CustomStringConvertible {
+    @Label("_") package let rawValue: UInt64
     package var description: String { "\(self.rawValue)" }
 }

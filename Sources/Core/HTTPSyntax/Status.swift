@@ -89,7 +89,7 @@ package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvert
         case 423: "Locked"
         case 424: "Failed Dependency"
         case 429: "Too Many Requests"
-        // The reason phrase of RFC 6585 §5 is a legacy name.
+        // Quoted from RFC 6585 §5.
         case 431: "Request Header Fields Too Large"
         case 500: "Internal Server Error"
         case 501: "Not Implemented"

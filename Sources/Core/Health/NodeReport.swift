@@ -1,12 +1,18 @@
+import Primitives
+import Wire
+
 /// What a node says about itself, to its peers and as JSON at `/status`.
-package struct NodeReport: Codable, Equatable, Sendable {
+@Wire package struct NodeReport: WireMessage, Codable, Equatable {
+    private static let maxCount = 4_096
+    private static let maxTextBytes = 256
+
     package var node: UInt32
-    package var version: String
+    @Limit(Self.maxTextBytes) package var version: String
     /// Whether the node has joined the cluster since it started.
     package var ready: Bool
     /// The links to the peers that the node has dialed.
-    package var links: [Link] = []
-    package var groups: [Replica] = []
+    @Limit(Self.maxCount) package var links: [Link] = []
+    @Limit(Self.maxCount) package var groups: [Replica] = []
     package var store: Store?
     /// The state of the metadata disk, or `nil` without the meta role.
     package var disk: Disk?
@@ -14,7 +20,7 @@ package struct NodeReport: Codable, Equatable, Sendable {
     package var masterKeys: MasterKeys?
     /// How far the clock is ahead of the voters' median, or `nil` if too few clocks are known.
     package var clockOffsetMilliseconds: Int64?
-    package var certificates: [Certificate] = []
+    @Limit(Self.maxCount) package var certificates: [Certificate] = []
     /// Whether the node's last attempt at a scheduled backup failed.
     package var isBackupFailing = false
     /// Whether this meta node lacks a master key that the cluster uses.
@@ -22,39 +28,28 @@ package struct NodeReport: Codable, Equatable, Sendable {
     /// Whether the store has lost its chunks, and the groups haven't counted them as missing yet.
     package var hasLostChunks = false
     /// A description of each peer of which two processes are running.
-    package var clones: [String] = []
+    @Limit(Self.maxCount, Self.maxTextBytes) package var clones: [String] = []
 
-    package init(node: UInt32, version: String, ready: Bool) {
-        self.node = node
-        self.version = version
-        self.ready = ready
-    }
-
-    package struct Link: Codable, Equatable, Sendable {
-        package enum State: String, CaseIterable, Codable, Sendable {
-            case up
+    @Wire package struct Link: WireMessage, Codable, Equatable {
+        @Wire package enum State: String, WireMessage, CaseIterable, Codable {
+            @Tag(1) case up
             /// Heartbeats stall repeatedly. Only links between meta nodes carry them.
-            case lossy
+            @Tag(2) case lossy
             /// The connection was lost or could not be established, and is being redialed.
-            case down
+            @Tag(3) case down
         }
 
         package let node: UInt32
         package let state: State
-
-        package init(node: UInt32, state: State) {
-            self.node = node
-            self.state = state
-        }
     }
 
     /// The node's replica of a Raft group.
-    package struct Replica: Codable, Equatable, Sendable {
+    @Wire package struct Replica: WireMessage, Codable, Equatable {
         package let group: UInt32
         package var term: UInt64 = 0
         /// The leader that this replica knows, which may be its own node.
         package var leader: UInt32?
-        package var voters: [UInt32] = []
+        @Limit(NodeReport.maxCount) package var voters: [UInt32] = []
         /// Whether the group's voters are being changed.
         package var isReconfiguring = false
         package var applied: UInt64 = 0
@@ -66,15 +61,13 @@ package struct NodeReport: Codable, Equatable, Sendable {
         /// How far the date seems to be ahead of the group's history, or behind if negative.
         package var clockErrorSeconds: Int64 = 0
         /// The nodes whose state differs from this one's.
-        package var differsFrom: [UInt32] = []
+        @Limit(NodeReport.maxCount) package var differsFrom: [UInt32] = []
         /// The group's pending copies, once this replica has counted them as its leader.
         package var repairs: Repairs?
-
-        package init(group: UInt32) { self.group = group }
     }
 
     /// The copies that stores have yet to create.
-    package struct Repairs: Codable, Equatable, Sendable {
+    @Wire package struct Repairs: WireMessage, Codable, Equatable {
         /// Whether some chunks haven't been checked yet, so that the counts are lower bounds.
         package var isCounting = false
         package var copiesPending: UInt64 = 0
@@ -83,8 +76,6 @@ package struct NodeReport: Codable, Equatable, Sendable {
         package var chunksWithoutCopy: UInt64 = 0
         /// The time to create them at the recent rate, or `nil` if that is unknown.
         package var secondsLeft: UInt64?
-
-        package init() {}
 
         /// Adds another group's counts. Groups repair in parallel, so the slowest sets the time.
         mutating func add(_ other: Repairs) {
@@ -97,7 +88,7 @@ package struct NodeReport: Codable, Equatable, Sendable {
         }
     }
 
-    package struct Store: Codable, Equatable, Sendable {
+    @Wire package struct Store: WireMessage, Codable, Equatable {
         package var chunks: UInt64 = 0
         package var usedBytes: UInt64 = 0
         /// The free space that chunks may use, which excludes the reserve.
@@ -108,54 +99,60 @@ package struct NodeReport: Codable, Equatable, Sendable {
         package var isFull = false
         /// The corrupt chunks that the running and the last scrub have found.
         package var badChunks: UInt64 = 0
-
-        package init() {}
     }
 
-    package struct Disk: Codable, Equatable, Sendable {
+    @Wire package struct Disk: WireMessage, Codable, Equatable {
         /// Whether the node refuses commands that need space.
         package let isFull: Bool
         /// The space to free before it accepts them again.
         package let missingBytes: UInt64
-
-        package init(isFull: Bool, missingBytes: UInt64) {
-            self.isFull = isFull
-            self.missingBytes = missingBytes
-        }
     }
 
     /// The IDs of master keys, which reveal nothing about the keys.
-    package struct MasterKeys: Codable, Equatable, Sendable {
+    @Wire package struct MasterKeys: WireMessage, Codable, Equatable {
         /// The keys in the node's memory, oldest first.
-        package var held: [String] = []
+        @Limit(NodeReport.maxCount, NodeReport.maxTextBytes) package var held: [String] = []
         /// The key that wraps new secrets, or `nil` before the cluster is initialized.
-        package var active: String?
+        @Limit(NodeReport.maxTextBytes) package var active: String?
         /// The keys that were replaced, but may still be needed.
-        package var former: [String] = []
+        @Limit(NodeReport.maxCount, NodeReport.maxTextBytes) package var former: [String] = []
         /// The keys that are no longer needed.
-        package var retired: [String] = []
+        @Limit(NodeReport.maxCount, NodeReport.maxTextBytes) package var retired: [String] = []
         /// The keys that open the last backup.
+        @Limit(NodeReport.maxCount, NodeReport.maxTextBytes)
         package var openingBackup: [String] = []
         /// The secrets in the node's replicas that are still wrapped by older keys.
         package var secretsWaiting: UInt64 = 0
 
-        package init() {}
+        private var isWellFormed: Bool {
+            [self.held, [self.active ?? ""], self.former, self.retired, self.openingBackup]
+                .joined().allSatisfy(NodeReport.isPrintable)
+        }
     }
 
-    package struct Certificate: Codable, Equatable, Sendable {
+    @Wire package struct Certificate: WireMessage, Codable, Equatable {
         /// One of `node`, `https`, `intermediate` and `root`.
-        package let name: String
+        @Limit(NodeReport.maxTextBytes) package let name: String
         /// The time until it expires by the node's clock, which is 0 afterwards.
         package let secondsLeft: UInt64
         package let lifetimeSeconds: UInt64
 
-        package init(name: String, secondsLeft: UInt64, lifetimeSeconds: UInt64) {
-            self.name = name
-            self.secondsLeft = secondsLeft
-            self.lifetimeSeconds = lifetimeSeconds
-        }
+        private var isWellFormed: Bool { NodeReport.isPrintable(self.name) }
     }
 
     /// Returns the node's replica of a group, if it has one.
     package func replica(of group: UInt32) -> Replica? { self.groups.first { $0.group == group } }
+
+    /// Reduces text that a peer has chosen to what a report may contain.
+    package static func text(_ text: String) -> String {
+        let bytes = text.utf8.filter { (0x20..<0x7f).contains($0) }
+        return String(decoding: bytes.prefix(Self.maxTextBytes), as: UTF8.self)
+    }
+
+    /// Returns whether text is safe to show on a terminal.
+    private static func isPrintable(_ text: String) -> Bool {
+        text.utf8.allSatisfy { (0x20..<0x7f).contains($0) }
+    }
+
+    private var isWellFormed: Bool { ([self.version] + self.clones).allSatisfy(Self.isPrintable) }
 }

@@ -4,9 +4,10 @@
 // are down. Everything here is a pure function of its inputs.
 
 package import Primitives
+import Wire
 
 /// The version of a cluster's layout, counting from 1. Zero means that there is no layout yet.
-package struct LayoutVersion: RawRepresentable, Hashable, Comparable, Sendable,
+package struct LayoutVersion: RawRepresentable, WireMessage, Hashable, Comparable,
     CustomStringConvertible
 {
     package let rawValue: UInt64

@@ -1,5 +1,5 @@
 package import Primitives
-internal import Wire
+import Wire
 
 /// The encoding of a layout: format version, layout version, counts, nodes, the distinct home sets,
 /// and each partition's index into them (one byte, or two with more than 256 sets).

@@ -1,8 +1,8 @@
 package import Primitives
-internal import Wire
+import Wire
 
 /// The properties of a node that placement depends on.
-package struct NodeDescriptor: Hashable, Sendable {
+@Wire package struct NodeDescriptor: WireMessage, Hashable {
     package static let zoneLimitBytes = 64
     /// The maximum weight, which keeps any product of a weight and a partition count within 64
     /// bits.
@@ -10,9 +10,9 @@ package struct NodeDescriptor: Hashable, Sendable {
 
     package let id: NodeID
     /// The node's failure domain, such as a rack or a site. The name is opaque.
-    package let zone: String
+    @Limit(Self.zoneLimitBytes) package let zone: String
     /// The node's relative capacity, in 1...`weightLimit`. Layouts use its disk size in GiB.
-    package let weight: UInt32
+    @Limit(1...Self.weightLimit) package let weight: UInt32
     package let state: NodeState
 
     package init(id: NodeID, zone: String, weight: UInt32 = 1, state: NodeState = .active) {
@@ -36,7 +36,7 @@ package struct NodeDescriptor: Hashable, Sendable {
 }
 
 /// The state of a node in a layout. Raw values are persisted and must never change.
-package enum NodeState: UInt8, Hashable, Sendable {
+package enum NodeState: UInt8, WireMessage, Hashable {
     /// Stores chunks and accepts new ones.
     case active = 1
     /// Still serves reads, but gets no partitions and is not used as a stand-in.
@@ -53,29 +53,5 @@ package enum NodeState: UInt8, Hashable, Sendable {
         case .active, .draining: true
         case .removed, .silent: false
         }
-    }
-}
-
-extension NodeDescriptor: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.id.rawValue)
-        writer.writeString(self.zone)
-        writer.write(self.weight)
-        writer.write(self.state.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let id = NodeID(try reader.read(UInt32.self))
-        let zone = try reader.readString(field: "zone", limit: Self.zoneLimitBytes)
-        let weightOffset = reader.offset
-        let weight = try reader.read(UInt32.self)
-        guard (1...Self.weightLimit).contains(weight) else {
-            throw .invalid(field: "weight", offset: weightOffset)
-        }
-        let stateOffset = reader.offset
-        guard let state = NodeState(rawValue: try reader.read(UInt8.self)) else {
-            throw .invalid(field: "node state", offset: stateOffset)
-        }
-        self.init(id: id, zone: zone, weight: weight, state: state)
     }
 }

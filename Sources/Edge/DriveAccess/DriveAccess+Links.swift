@@ -47,8 +47,7 @@ extension DriveAccess {
         return secret
     }
 
-    /// Decrypts the secrets of links, and records that in the drive's audit log first. Links from
-    /// releases that didn't store the secret are left out.
+    /// Decrypts the secrets of links, and records that in the drive's audit log first.
     ///
     /// - Parameter links: Links of this drive that its group has just listed for the subject, which
     ///   it does only for managers, each with its item. At most `auditEntriesPerCommand`.
@@ -56,11 +55,11 @@ extension DriveAccess {
         of links: [(link: DriveLink, item: Item)], in drive: BucketName, to subject: Subject,
         deadline: Instant
     ) async throws(DriveError) -> [TokenHash: String] {
-        guard links.contains(where: { $0.link.encryptedSecret != nil }) else { return [:] }
+        guard !links.isEmpty else { return [:] }
         let bucket = try await self.open(drive, deadline: deadline)
         var (secrets, entries) = ([TokenHash: String](), [AuditEntry]())
         for (link, item) in links {
-            guard let encrypted = link.encryptedSecret else { continue }
+            let encrypted = link.encryptedSecret
             let key = Self.key(of: link.token, in: bucket)
             guard let secret = AES256GCM.open(encrypted[...], key: key, nonce: Self.secretNonce)
             else { throw .access(.broken("the secret of link \(link.token) can't be decrypted")) }

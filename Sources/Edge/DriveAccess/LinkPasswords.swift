@@ -12,13 +12,13 @@ import Wire
 ///
 /// Edges broadcast each guess, so that more edges don't give an attacker more guesses.
 package final class LinkPasswords: Sendable {
-    fileprivate struct Source: Hashable, Sendable {
+    @Wire fileprivate struct Source: WireMessage, Hashable {
         let link: TokenHash
-        let address: String
+        @Limit(CatalogLimits.addressBytes) let address: String
     }
 
     /// The message that reports a guess to the other edges.
-    fileprivate struct Guess: WireMessage {
+    @Wire fileprivate struct Guess: WireMessage {
         let source: Source
         let isRight: Bool
     }
@@ -88,21 +88,5 @@ package final class LinkPasswords: Sendable {
                 $0.failed(guess.source, now: now)
             }
         }
-    }
-}
-
-extension LinkPasswords.Guess {
-    func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        writer.writeRaw(self.source.link.sha256)
-        writer.writeString(self.source.address)
-        writer.write(self.isRight)
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(1)
-        let link = try TokenHash(from: &reader)
-        let address = try reader.readString(field: "address", limit: CatalogLimits.addressBytes)
-        self.init(source: .init(link: link, address: address), isRight: try reader.readBool())
     }
 }

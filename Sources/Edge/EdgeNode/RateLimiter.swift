@@ -91,49 +91,17 @@ package struct RateLimiter: Sendable {
 }
 
 /// The message in which an edge reports its busiest clients to the other edges.
-package struct UsageReport: WireMessage, Equatable {
-    package struct Entry: Equatable, Sendable {
+@Wire package struct UsageReport: WireMessage, Equatable {
+    @Wire package struct Entry: WireMessage, Equatable {
         /// The hash of an address or a session token.
         package let client: UInt64
         package let amount: UInt64
-
-        package init(client: UInt64, amount: UInt64) {
-            self.client = client
-            self.amount = amount
-        }
     }
 
     static let maxEntries = 1_000
 
-    package let requests: [Entry]
-    package let bytes: [Entry]
-
-    package init(requests: [Entry], bytes: [Entry]) {
-        self.requests = requests
-        self.bytes = bytes
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        for entries in [self.requests, self.bytes] {
-            writer.writeArray(entries) {
-                $0.write($1.client)
-                $0.write($1.amount)
-            }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(1)
-        self.init(requests: try Self.entries(&reader), bytes: try Self.entries(&reader))
-    }
-
-    private static func entries(_ reader: inout ByteReader) throws(FormatError) -> [Entry] {
-        try reader.readArray(field: "clients", limit: Self.maxEntries) {
-            (reader) throws(FormatError) in
-            Entry(client: try reader.read(), amount: try reader.read())
-        }
-    }
+    @Limit(Self.maxEntries) package let requests: [Entry]
+    @Limit(Self.maxEntries) package let bytes: [Entry]
 }
 
 extension Duration {

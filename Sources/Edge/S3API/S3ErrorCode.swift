@@ -88,7 +88,7 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
         case .entityTooSmall:
             .own(.badRequest, "Your proposed upload is smaller than the minimum allowed size")
         case .formFieldsTooLarge:
-            // legacy name: Amazon's message, which is about form fields.
+            // Quoted from Amazon's message, which is about form fields.
             .own(.badRequest, "Your POST request fields preceding the upload file were too large")
         case .incompleteBody: .shared(.incompleteBody)
         case .insufficientStorage: .shared(.diskFull)

@@ -170,6 +170,11 @@ extension ClusterOperator {
             case .taken:
                 throw .refused("a key with the same ID was created concurrently; try again")
             case .limitReached:
+                guard case .linkKey = credential else {
+                    throw .refused(
+                        "the limit of \(CatalogLimits.masterKeys) master keys in use is reached; "
+                            + "wait for the rotation to finish")
+                }
                 throw .refused(
                     "the limit of \(CatalogLimits.linkKeys) link signing keys is reached; revoke "
                         + "one first")

@@ -14,7 +14,7 @@ import Telemetry
 /// responds.
 ///
 /// The last line is a checksum, because a removal is permanent: one flipped bit could otherwise ban
-/// a live node. A file that was edited by hand or saved by an earlier release has no such line.
+/// a live node. A file that was edited by hand has no such line.
 package final class KnownNodes: Sendable {
     private struct State {
         var addresses: [NodeID: SocketAddress] = [:]
@@ -77,7 +77,7 @@ package final class KnownNodes: Sendable {
     }
 
     /// Returns a node's recorded roles. Until those are known, the voters in `node.conf` count as
-    /// meta nodes, so that they can elect a leader, and any other node has no role.
+    /// meta nodes, and any other node has no role.
     package func roles(of node: NodeID, besides configuration: NodeConfiguration) -> NodeRoles {
         guard node != configuration.node else { return configuration.roles }
         return self.state.withLock { $0.roles[node] }
@@ -131,7 +131,6 @@ package final class KnownNodes: Sendable {
         }
         for line in lines {
             let words = line.split(separator: " ", omittingEmptySubsequences: false)
-            // Earlier releases saved no roles.
             let listed =
                 words.count == 3 ? NodeRoles(names: words[2].splitBytes(separator: ",")) : nil
             if words.count == 2 || listed != nil, let node = UInt32(words[0]) {

@@ -69,8 +69,7 @@ package final class Node: Sendable {
             help: "Automatic recoveries from a disk failure at startup.")
         let (failure, hasLostChunks) = try await startup.openDataDirectory()
 
-        let router = PeerRouter(
-            startup.configuration, known: startup.security.known, registry: startup.registry)
+        let router = PeerRouter(startup.configuration, registry: startup.registry)
         let peers = startup.makePeerConnections(router)
         let cluster = startup.makeClusterClient(peers)
         let access = ObjectAccess(

@@ -117,13 +117,6 @@ extension NodeIdentity {
             }
             return text
         }
-        func serverText(_ name: String) throws(NodeError) -> String {
-            let found: String
-            do throws(FileError) {
-                found = try ServerCertificateFiles(directory: directory).resolve(name, files)
-            } catch { throw .identity(path: directory + "/" + name, reason: "\(error)") }
-            return try text(found)
-        }
         let written = try text(File.configuration)
         let configuration: NodeConfiguration
         do throws(NodeConfiguration.Failure) {
@@ -147,10 +140,21 @@ extension NodeIdentity {
             node: CertifiedKey(
                 certificatePEM: try text(File.nodeCertificate), keyPEM: try text(File.nodeKey)),
             server: CertifiedKey(
-                certificatePEM: try serverText(File.serverCertificate),
-                keyPEM: try serverText(File.serverKey)),
+                certificatePEM: try text(File.serverCertificate),
+                keyPEM: try text(File.serverKey)),
             intermediate: try Self.intermediate(directory, files),
             masterKeys: masterKeys, bootstrap: bootstrap, administrator: administrator)
+    }
+
+    /// Reads `server.pem` and `server.key`, which the operator may replace at any time. Blocks.
+    static func readServerPair(
+        _ directory: String, _ files: any FileSystem
+    ) throws(FileError) -> CertifiedKey {
+        func text(_ name: String) throws(FileError) -> String {
+            String(decoding: try files.contents(of: directory + "/" + name), as: UTF8.self)
+        }
+        return CertifiedKey(
+            certificatePEM: try text(File.serverCertificate), keyPEM: try text(File.serverKey))
     }
 
     /// Returns `nil` if there is no such file.

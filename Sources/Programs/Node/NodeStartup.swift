@@ -186,7 +186,7 @@ struct NodeStartup: Sendable {
     @discardableResult
     func maintainCertificates(cluster: ClusterClient?, meta: MetaNode?) async -> CertificateIssuer?
     {
-        await self.watchServerCertificate()
+        self.watchServerCertificate()
         guard let credentials = self.security.credentials else { return nil }
         let renewal = CertificateRenewal(
             credentials: credentials, configuration: self.configuration,
@@ -198,12 +198,11 @@ struct NodeStartup: Sendable {
         return issuer
     }
 
-    private func watchServerCertificate() async {
+    private func watchServerCertificate() {
         guard let certificate = self.security.serverCertificate else { return }
         let watcher = ServerCertificateWatcher(
-            location: ServerCertificateFiles(directory: self.options.identityDirectory),
+            directory: self.options.identityDirectory,
             certificate: certificate, environment: self.environment, logger: self.logger)
-        await watcher.migrate()
         self.loop.spawn { await watcher.run(on: self.loop) }
     }
 

@@ -28,12 +28,10 @@ final class PeerRouter: PeerResponder {
 
     private let roles = Mutex(Roles())
     private let configuration: NodeConfiguration
-    private let known: KnownNodes
     private let forbiddenCalls: Counter
 
-    init(_ configuration: NodeConfiguration, known: KnownNodes, registry: MetricsRegistry) {
+    init(_ configuration: NodeConfiguration, registry: MetricsRegistry) {
         self.configuration = configuration
-        self.known = known
         self.forbiddenCalls = registry.counter(
             "holdfast_peer_calls_forbidden_total",
             help: "Calls and messages refused because the caller's roles don't allow them.")
@@ -102,11 +100,10 @@ final class PeerRouter: PeerResponder {
         await issuer.serve(applicant, over: channel)
     }
 
-    /// Fills in the recorded roles if the caller's certificate states none.
+    /// Fills in the roles for this node's calls to itself, which present no certificate.
     private func withRoles(_ caller: Caller) -> Caller {
-        guard caller.roles.isEmpty else { return caller }
-        return Caller(
-            caller.node, roles: self.known.roles(of: caller.node, besides: self.configuration))
+        guard caller.roles.isEmpty, caller.node == self.configuration.node else { return caller }
+        return Caller(caller.node, roles: self.configuration.roles)
     }
 
     /// Returns the sum of a node's commit indexes in the last round of health checks, or 0.

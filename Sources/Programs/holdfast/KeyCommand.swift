@@ -87,11 +87,9 @@ struct KeyCommand {
         That includes the HTTPS certificate, unless you have installed your own.
 
         rotate-intermediate gives the meta nodes a new intermediate. Within a minute,
-        all running nodes use it and reject the old one. Run it:
-
-          - after removing a meta node whose identity may be in other hands. Then
-            restart the nodes one by one, to close connections that are already open;
-          - once on a cluster from an earlier release, which has no intermediate.
+        all running nodes use it and reject the old one. Run it after removing a meta
+        node whose identity may be in other hands. Then restart the nodes one by one,
+        to close connections that are already open.
 
         """
     static let verbs = [

@@ -45,8 +45,7 @@ package struct Applicant: Equatable, Sendable {
 package enum PeerIdentity: Equatable, Sendable {
     /// The peer presented no node certificate, as is the case with HTTPS.
     case anonymous
-    /// The peer has the certificate of this node. `roles` is empty if the certificate states none:
-    /// it is the operator's, or was issued before certificates had roles.
+    /// The peer has the certificate of this node. `roles` is empty for the operator.
     case node(NodeID, cluster: ClusterID, roles: NodeRoles = [])
 
     /// The roles that the peer's certificate states.

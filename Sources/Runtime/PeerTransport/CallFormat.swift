@@ -9,7 +9,7 @@ import Wire
 struct Hello: WireMessage, Equatable {
     /// The version of the transport. Different ones refuse to connect, so it doesn't change with
     /// releases: new messages and formats are introduced by a `ClusterVersion`.
-    static let currentVersion: UInt16 = 4
+    static let currentVersion: UInt16 = 5
 
     var version = Self.currentVersion
     var lane: Lane

@@ -193,10 +193,8 @@ package final class SimulatedCluster: Sendable {
 
     func security(of identity: NodeIdentity) -> NodeSecurity {
         let configuration = identity.configuration
-        let isCertified = self.settings.certifiesRoles || configuration.roles == .cache
         let peer = PeerIdentity.node(
-            configuration.node, cluster: configuration.cluster,
-            roles: isCertified ? configuration.roles : [])
+            configuration.node, cluster: configuration.cluster, roles: configuration.roles)
         return NodeSecurity(
             peers: PlaintextChannelSecurity(identity: peer, requiresNode: true), https: nil)
     }
@@ -341,8 +339,6 @@ package struct SimulatedClusterSettings: Sendable {
     package var nodeCount = 5
     /// Whether nodes beyond the initial voters also have the meta role, and so can become voters.
     package var hasSpareVoters = false
-    /// Whether certificates state roles. Those of earlier releases don't.
-    package var certifiesRoles = true
     /// The newest cluster version that the nodes support, until `install` changes it.
     package var release = ClusterVersion.supported.upperBound
     package var zones = ["a", "a", "b", "b", "c"]

@@ -127,7 +127,11 @@ extension FuzzTarget {
             _ = NodeURI.parseAuthority($0)
             return NodeURI.parse($0)
         },
-        .text("text.join-token", "hfj1_" + String(repeating: "A", count: 96)) {
+        .text(
+            "text.join-token",
+            "hfj1_BQAAAAAAAAAAAAAAAAAAAAAAAAAAIAAAAAAAAAAAAAAAAAAAAAAAAA"
+                + "AAAAAAAAAAAAAAAAAAAAAAEAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+        ) {
             JoinToken(text: $0)
         },
         .text("text.network", "10.0.0.0/8", "2001:db8::1.2.3.4/128") { IPNetwork($0) },

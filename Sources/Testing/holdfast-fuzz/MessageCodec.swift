@@ -12,18 +12,17 @@ struct MessageCodec {
 
     /// Valid inputs that `SampleSearch` cannot guess.
     private static let validSamples = [
-        "wire.Backup.BackupRecord": Self.zeros(16) + Self.prefixed(FuzzTarget.ring.text)
+        "wire.Backup.BackupRecord": "05" + Self.zeros(16) + Self.prefixed(FuzzTarget.ring.text)
             + Self.zeros(12),
-        "wire.PeerTransport.Hello": "040001" + Self.zeros(24),
-        "wire.Health.NodeReport.Link": Self.zeros(4) + Self.prefixed("up"),
+        "wire.PeerTransport.Hello": "050001" + Self.zeros(24),
     ]
 
     private static let formerFailures = [
         // An item that is not the root and has no name.
         "wire.Catalog.Item": [
-            "01" + String(repeating: "09", count: 16) + "00" + Self.zeros(16)
+            "0f" + String(repeating: "09", count: 16) + "00" + Self.zeros(16)
                 + "03000000616161"
-                + Self.zeros(16) + "01" + Self.zeros(64)
+                + Self.zeros(48) + "010105" + Self.zeros(64)
         ],
         // 65,536 home sets of no replicas.
         "wire.Placement.Layout": ["01" + "0100000000000000" + "0010" + "00000000" + "00000100"],

@@ -12,6 +12,7 @@ struct SampleSearch {
     private static let maxBytes = 512
     /// How many fields are tried in one place before backtracking.
     private static let triesPerPlace = 100
+    private static let maxFields = 26
     private static let fields: [[UInt8]] = {
         let numbers = [1, 2, 4, 8, 16].flatMap { size in
             ([0, 0, 0, 1, 1, 1, 2, 3] as [UInt8]).map { [$0] + repeatElement(0, count: size - 1) }
@@ -33,10 +34,12 @@ struct SampleSearch {
     {
         defer { holdfast_fuzz_end() }
         var (bytes, starts, tries) = ([UInt8](), [Int](), 0)
+        var needsCount = false
         for _ in 0..<Self.maxSteps {
             if bytes.count > Self.maxBytes { (bytes, starts) = ([], []) }
             let start = bytes.count
-            bytes += self.field()
+            bytes += needsCount ? [UInt8(self.generator.below(Self.maxFields))] : self.field()
+            needsCount = false
             var reader = ByteReader(bytes)
             do throws(FormatError) {
                 holdfast_fuzz_begin(name, bytes, bytes.count, .max)
@@ -48,6 +51,7 @@ struct SampleSearch {
                     tries = 0
                     continue
                 }
+                if case .unknownVersion = error { needsCount = reader.offset == start + 1 }
             }
             bytes.removeSubrange(start...)
             tries += 1
@@ -55,7 +59,7 @@ struct SampleSearch {
             let depth = min(starts.count, 1 + self.generator.below(1 << self.generator.below(6)))
             bytes.removeSubrange((starts.suffix(depth).first ?? 0)...)
             starts.removeLast(depth)
-            tries = 0
+            (tries, needsCount) = (0, false)
         }
         return nil
     }

@@ -160,16 +160,6 @@ import Testing
         }
     }
 
-    @Test func `a session saved by an earlier release is still accepted`() throws {
-        let session = "edges = a:1\nperson = ada\ntoken = t\n"  // legacy name
-        let settings = try self.settings(["--config", "/session"], files: ["/session": session])
-        guard case .session(let token) = settings.options.credentials else {
-            Issue.record("the session isn't used")
-            return
-        }
-        #expect(token.secret == "t")
-    }
-
     @Test func `the secret follows precedence and is never printed`() throws {
         let variables = [
             "HOLDFAST_EDGES": "a:1", "HOLDFAST_KEY": "k", "HOLDFAST_SECRET": "variable",

@@ -93,8 +93,7 @@ struct ScanDecisionTests {
 
     /// Keeps the index's chunks but removes its watermark.
     private static func forgetCoverage(_ machine: StoreMachine) throws {
-        // The index keeps a legacy name on disk.
-        let names = ["chunks", "facts", "segments", "remains"]
+        let names = ["chunks", "metadata", "segments", "dead"]
         let families = names.enumerated().map { Family(index: $0.offset, name: $0.element) }
         let index = try SimulatedStoreFactory(machine.node).open(
             "/chunks/index", StoreOptions(families: families, isLogged: false))

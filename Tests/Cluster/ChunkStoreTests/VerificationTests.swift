@@ -95,8 +95,7 @@ struct VerificationTests {
 
     @Test func `surplus and missing index rows are counted`() throws {
         let machine = self.filled()
-        // The index keeps a legacy name on disk.
-        let families = ["chunks", "facts", "segments", "remains"].enumerated().map {
+        let families = ["chunks", "metadata", "segments", "dead"].enumerated().map {
             Family(index: $0.offset, name: $0.element)
         }
         let index = try SimulatedStoreFactory(machine.node).open(

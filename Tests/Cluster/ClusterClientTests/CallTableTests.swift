@@ -24,7 +24,7 @@ import Wire
     private static func commands(of caller: Caller) -> Set<String> {
         let allowed = CommandTable.commands.filter { type in
             // The table decodes a command only if the caller's roles allow its type.
-            (try? CallTable.allows(command: [1, 0, type.rules.tag], from: caller)) ?? true
+            (try? CallTable.allows(command: [2, 0, type.rules.tag], from: caller)) ?? true
         }
         return Set(allowed.map { "\($0)" })
     }

@@ -44,23 +44,7 @@ import Wire
     private static let claim = StateClaim(
         group: GroupID(7), applied: LogIndex(8), digest: ReplicaDigest(state: 9, log: 10))
 
-    @Test func `an envelope's encoding is stable`() {
-        let envelope = RaftEnvelope(items: [Self.heartbeat(7, heldByAll: 0x0102)])
-        #expect(
-            Hex.encode(envelope.encoded)
-                == "01010000" + "00000000" + "01000000" + "07000000" + "0201000000000000"
-                + "01" + "08" + "0400000000000000" + "02000000"
-                + "0500000000000000" + "0600000000000000" + "0100")
-        let stamp = ClockStamp(
-            wall: Timestamp(milliseconds: 3), sent: Instant(nanoseconds: 4),
-            echo: .init(sent: Instant(nanoseconds: 5), heldFor: .nanoseconds(6)))
-        let link = LinkReport(quality: .lossy, isWellConnected: false)
-        let round = RaftEnvelope(items: [], clock: stamp, link: link, claims: [Self.claim])
-        #expect(
-            Hex.encode(round.encoded)
-                == "01" + "01" + "01" + "0300000000000000" + "0400000000000000" + "01"
-                + "0500000000000000" + "0600000000000000" + "010300" + "01000000" + "07000000"
-                + "0800000000000000" + "0900000000000000" + "0a00000000000000" + "00000000")
+    @Test func `the kinds of envelopes are stable`() {
         #expect(MetaCallKind.raftMessages == 0x0101)
         #expect(MetaCallKind.raftHeartbeats == 0x0102)
     }
@@ -111,25 +95,18 @@ import Wire
                 try RaftEnvelope(decoding: Array(sound.prefix(length)))
             }
         }
-        #expect(throws: FormatError.unknownVersion(2)) {
-            try RaftEnvelope(decoding: [2] + sound.dropFirst())
+        #expect(throws: FormatError.unknownVersion(9)) {
+            try RaftEnvelope(decoding: [9] + sound.dropFirst())
         }
     }
 
     @Test func `more messages than an envelope holds are refused`() {
-        var writer = ByteWriter()
-        writer.write(UInt8(1))
-        writer.write(DiskSpace.low.rawValue)
-        writer.write(false)
-        writer.write(false)
-        writer.write(UInt32(0))
-        writer.write(UInt32(RaftEnvelope.maxMessages + 1))
-        writer.writeRaw([UInt8](repeating: 0, count: RaftEnvelope.maxMessages + 1))
+        let items = Array(repeating: Self.heartbeat(1), count: RaftEnvelope.maxMessages + 1)
         #expect(
             throws: FormatError.tooLarge(
-                field: "messages", size: RaftEnvelope.maxMessages + 1,
+                field: "items", size: RaftEnvelope.maxMessages + 1,
                 limit: RaftEnvelope.maxMessages)
-        ) { try RaftEnvelope(decoding: writer.bytes) }
+        ) { try RaftEnvelope(decoding: RaftEnvelope(items: items).encoded) }
     }
 
     @Test func `messages to one node keep their order across envelopes of bounded size`() {

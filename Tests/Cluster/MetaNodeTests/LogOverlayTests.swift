@@ -71,7 +71,7 @@ struct LogOverlayTests {
             for _ in 0..<Int.random(in: 0...3, using: &random) {
                 log.append(Self.entry(after: log.last?.anchor ?? .zero, term: term, &random))
             }
-            let reader = try #require(try overlay.reader(of: state, after: Array(log[applied...])))
+            let reader = try overlay.reader(of: state, after: Array(log[applied...]))
             // The state applies entries during the evaluation.
             let count = min(log.count - applied, Int.random(in: 0...3, using: &random))
             try Self.apply(log[applied..<applied + count], to: state)
@@ -97,14 +97,5 @@ struct LogOverlayTests {
             last = next
             try #require(overlay.sizeBytes < 400_000)
         }
-    }
-
-    @Test func `commands in an old log must be applied before anything is evaluated`() throws {
-        let payload = CommandEntry(timestamp: Timestamp(milliseconds: 1), commands: []).encoded
-        let old = Entry(after: .zero, term: Term(1), kind: .command, payload: payload)
-        var overlay = LogOverlay()
-        let reader = try overlay.reader(
-            of: MemoryStore(families: CatalogFamilies.all), after: [old])
-        #expect(reader == nil)
     }
 }

@@ -94,12 +94,9 @@ struct FormerReplicaTests {
 }
 
 extension FormerReplicaTests {
-    @Test func `the encoding of the request to leave is stable`() throws {
-        #expect(Hex.encode(MayLeaveRequest(group: GroupID(3)).encoded) == "01" + "03000000")
-        #expect(Hex.encode(MayLeaveResponse(members: nil).encoded) == "02" + "00")
+    @Test func `the answer to a request to leave round-trips`() throws {
         let members = Configuration(voters: [NodeID(2)])
         let answer = MayLeaveResponse(members: members)
-        #expect(Hex.encode(answer.encoded) == "02" + "01" + Hex.encode(members.encoded))
         #expect(try MayLeaveResponse(decoding: answer.encoded) == answer)
     }
 

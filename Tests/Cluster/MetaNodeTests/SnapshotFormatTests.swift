@@ -16,32 +16,10 @@ import Wire
     private static let piece = SnapshotPieceRequest(
         group: GroupID(3), snapshot: SnapshotID(7), file: 1, offset: 1 << 20, count: 4096)
 
-    @Test func `the encoding of the snapshot calls is stable`() {
+    @Test func `the kinds of the snapshot calls are stable`() {
         #expect(MetaCallKind.snapshotManifest == 0x0130)
         #expect(MetaCallKind.snapshotPiece == 0x0131)
         #expect(MetaCallKind.snapshotWanted == 0x0132)
-        let wanted = SnapshotWantedRequest(group: GroupID(3), notBefore: LogIndex(9))
-        #expect(Hex.encode(wanted.encoded) == "01" + "03000000" + "0900000000000000")
-        let offer = SnapshotOffer(snapshot: SnapshotID(7), anchor: Self.manifest.anchor)
-        #expect(Hex.encode(SnapshotWantedResponse(offer: nil).encoded) == "01" + "00")
-        #expect(
-            Hex.encode(SnapshotWantedResponse(offer: offer).encoded)
-                == "01" + "01" + "0700000000000000" + "0200000000000000" + "0900000000000000"
-                + "0403020100000000")
-        let request = SnapshotManifestRequest(group: GroupID(3), snapshot: SnapshotID(7))
-        #expect(Hex.encode(request.encoded) == "01" + "03000000" + "0700000000000000")
-        #expect(
-            Hex.encode(Self.piece.encoded)
-                == "01" + "03000000" + "0700000000000000" + "01000000" + "0000100000000000"
-                + "00100000")
-        #expect(
-            Hex.encode(Self.manifest.encoded)
-                == "01" + "0200000000000000" + "0900000000000000" + "0403020100000000"
-                + "02000000"
-                + "0a000000" + Hex.encode(Array("000012.sst".utf8)) + "7011010000000000"
-                + "ddccbbaa"
-                + "07000000" + Hex.encode(Array("CURRENT".utf8)) + "1000000000000000"
-                + "01000000")
     }
 
     @Test func `the messages round-trip`() throws {

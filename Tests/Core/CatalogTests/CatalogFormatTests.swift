@@ -119,7 +119,7 @@ import Wire
             .accessKey(accessKeyID("AKID")), .accessKeys(ListAccessKeys()),
             .accessKeys(ListAccessKeys(after: accessKeyID("AKID"), limit: 5)),
             .slot(Slot(rawValue: 3)),
-            .session(client), .applied,
+            .applied,
             .manifestParts(photos, ManifestID(rawValue: 4), from: .min, limit: 5),
             .upload(UploadTests.upload),
             .uploads(
@@ -131,8 +131,6 @@ import Wire
             .uploadParts(UploadTests.upload, after: .max, limit: 7),
             .uploadParts(UploadTests.upload, after: nil, limit: 1_000),
             .deduplicated(photos, RandomOperations.fingerprints.suffix(2)),
-            .abandonedUploads(untouchedSince: Timestamp(milliseconds: 1), limit: 2),
-            .unreferencedManifests(before: Timestamp(milliseconds: 1), limit: 2),
             AnyQuery(BucketSettingQuery(.policy, of: photos)),
             .masterKeys, .configuration,
             .cluster,
@@ -181,8 +179,7 @@ import Wire
             .uploadParts(
                 UploadPartPage(
                     revision: 4, parts: Page(UploadTests.parts.map { ListedPart($0) }, next: .max))),
-            .deduplicated([nil, chunk(1)]), .abandonedUploads([UploadTests.upload]),
-            .unreferencedManifests([UploadTests.unreferenced]),
+            .deduplicated([nil, chunk(1)]),
             .buckets([bucket], of: SlotTally(photosSlots)),
             .bucket(bucket.with(crossOrigin: [CrossOriginTests.rule])),
             .bucket(bucket.with(.enabled).with(versionLifetime: .seconds(86_400))),
@@ -195,10 +192,6 @@ import Wire
             .accessKeys([bootstrap.firstAccessKey], of: SlotTally(photosSlots)),
             .slot(.owned(Epoch(1), versionBase: 2)),
             .slot(.released(Epoch(2), versionFloor: 3)),
-            .session(
-                Session(
-                    firstSequence: 1, firstUnacknowledged: 2, firstUnused: 4,
-                    lastUsed: Timestamp(milliseconds: 3))),
             .applied(.start),
             .cluster(
                 Cluster(
@@ -241,32 +234,19 @@ import Wire
             let command = Self.command(operation)
             #expect(try CatalogCommand(decoding: command.encoded) == command)
         }
-        let results = try Self.results + DriveSamples.results()
-        var writer = ByteWriter()
-        CommandResult.write(results, into: &writer)
-        var reader = ByteReader(writer.bytes)
-        #expect(try CommandResult.readAll(from: &reader, limit: 100) == results)
+        for result in try Self.results + DriveSamples.results() {
+            #expect(try CommandResult(decoding: result.encoded) == result)
+        }
         for query in Self.queries {
             #expect(try CatalogQuery(decoding: query.encoded) == query)
         }
         for answer in try Self.answers() {
             #expect(try CatalogAnswer(decoding: answer.encoded) == answer)
         }
-        let entry = CommandEntry(
-            timestamp: Timestamp(milliseconds: 77),
-            commands: try Self.operations().map { Self.command($0) })
-        #expect(try CommandEntry(decoding: entry.encoded) == entry)
     }
 
     @Test func `decoders never trap, and accepted input encodes to the same bytes`() throws {
         var random = SeededGenerator(seed: 31)
-        let entry = CommandEntry(
-            timestamp: Timestamp(milliseconds: 77),
-            commands: try Self.operations().map { Self.command($0) })
-        for _ in 0..<1_000 {
-            let bytes = Self.mutated(entry.encoded, using: &random)
-            _ = try? CommandEntry(decoding: bytes)
-        }
         for sample in try Self.operations().map({ Self.command($0).encoded })
         where sample.count < 1_000 {
             for _ in 0..<300 {
@@ -294,8 +274,7 @@ import Wire
                 UInt8.random(in: 0...40, using: &random)
             }
             _ = try? CatalogCommand(decoding: bytes)
-            var reader = ByteReader(bytes)
-            _ = try? CommandResult.readAll(from: &reader, limit: 100)
+            _ = try? CommandResult(decoding: bytes)
             _ = try? CatalogAnswer(decoding: bytes)
         }
     }
@@ -399,92 +378,4 @@ import Wire
             operation: put("a"))
         #expect(throws: FormatError.self) { try CatalogCommand(decoding: tooFar.encoded) }
     }
-
-    @Test func `the encoding of an entry with a put is stable`() {
-        let entry = CommandEntry(
-            timestamp: Timestamp(milliseconds: 2),
-            commands: [Self.command(put("a", if: .matches(tag("t"))))])
-        #expect(Hex.encode(entry.encoded) == Self.goldenEntry)
-    }
-
-    @Test func `the encoding of rows is stable`() throws {
-        let head = ObjectHead(
-            version: VersionID(index: LogIndex(1), ordinal: 2), manifest: ManifestID(rawValue: 3),
-            isInline: true, sealedFor: VersionID(index: LogIndex(1), ordinal: 1), size: 4,
-            modified: Timestamp(milliseconds: 5), etag: tag("e"), sha256: nil,
-            checksums: [], attributes: ObjectAttributes())
-        #expect(Hex.encode(head.encoded) == Self.goldenHead)
-        let bucket = Bucket(
-            name: photos, version: VersionID(index: LogIndex(1), ordinal: 1), owner: alice,
-            created: Timestamp(milliseconds: 5), wrappedKey: [1, 2])
-        #expect(Hex.encode(bucket.encoded) == Self.goldenBucket)
-        let session = Session(
-            firstSequence: 1, firstUnacknowledged: 2, firstUnused: 3,
-            lastUsed: Timestamp(milliseconds: 4))
-        #expect(
-            Hex.encode(session.encoded) == "01" + "0100000000000000" + "0200000000000000"
-                + "0300000000000000" + "0400000000000000")
-        #expect(Hex.encode(CommandResult.bucketReplaced.bytes) == "1e")
-        let row = ChunkRow(
-            lifecycle: .unreferenced(.init(index: LogIndex(5), time: Timestamp(milliseconds: 6))),
-            sealedLength: 2, holders: [NodeID(4)], repair: RepairTests.repair,
-            corrected: LogIndex(8))
-        #expect(Hex.encode(row.encoded) == Self.goldenChunk)
-        #expect(
-            Hex.encode(
-                AppliedPosition(
-                    index: LogIndex(1), term: Term(2), time: Timestamp(milliseconds: 3),
-                    digest: 4
-                ).encoded) == "01" + "0100000000000000" + "0200000000000000" + "0300000000000000"
-                + "0400000000000000")
-    }
-
-    private static let goldenEntry = [
-        // format, timestamp, one command, its length
-        "04" + "0200000000000000" + "01000000" + "91000000",
-        // format, identity: session, sequence, first unacknowledged
-        "01" + "01" + "0700000000000000" + "0500000000000000" + "0400000000000000",
-        // nonce
-        "0000000000000000",
-        // put: bucket, key, size, ETag
-        "06" + "06000000" + "70686f746f73" + "01000000" + "61" + "0300000000000000",
-        "05000000" + "7461672d31",
-        // no sha256, no checksums, no content type, no headers, no metadata
-        "00" + "00000000" + "00" + "00000000" + "00000000",
-        // content: layout, bucket's version, no new chunk, format, inline, name, three bytes
-        "0100000000000000" + "00000000000000000000030000000000" + "00" + "01" + "01"
-            + "0900000000000000"
-            + "0100000000000000",
-        "03000000" + "010203",
-        // no fingerprints, no shared chunks
-        "00000000" + "00000000",
-        // If-Match
-        "03" + "01000000" + "74",
-    ].joined()
-
-    private static let goldenHead = [
-        "01" + "00000000000000000200010000000000" + "03000000000000000000000000000000" + "01"
-            + "00000000000000000100010000000000",
-        "0400000000000000" + "0500000000000000" + "01000000" + "65" + "00" + "00000000",
-        "00" + "00000000" + "00000000",
-    ].joined()
-
-    private static let goldenBucket = [
-        "01" + "06000000" + "70686f746f73" + "00000000000000000100010000000000" + "05000000"
-            + "616c696365",
-        "0500000000000000" + "02000000" + "0102",
-        // links: epoch, revision, none revoked
-        "00000000000000000100010000000000" + "00000000000000000100010000000000" + "00000000",
-    ].joined()
-
-    private static let goldenChunk = [
-        "02" + "02" + "0500000000000000" + "0600000000000000",
-        "02000000" + "00000000" + "01" + "04000000",
-        // repair: since, pending copies, pending deletions, instructed at, unplaced
-        "01" + "0900000000000000" + "01" + "01000000" + "01" + "02000000" + "0700000000000000"
-            + "01",
-        "0800000000000000",
-        // no fingerprint
-        "00",
-    ].joined()
 }

@@ -14,10 +14,6 @@ import Wire
         .setCrossOrigin(SetCrossOrigin(bucket: photos, rules: rules))
     }
 
-    private static func row(_ group: CatalogGroup) throws -> [UInt8] {
-        try #require(try group.view.bucket(photos)).encoded
-    }
-
     @Test func `CORS rules replace earlier ones and are deleted with the bucket`() throws {
         let group = try CatalogGroup.withBucket()
         #expect(try group.view.bucket(photos)?.crossOrigin == [])
@@ -41,16 +37,6 @@ import Wire
         #expect(try group.view.bucket(photos)?.crossOrigin == [Self.rule])
         try group.send(Self.set([]))
         #expect(try group.view.bucket(photos)?.links == links)
-    }
-
-    @Test func `a bucket without rules is written in the original format`() throws {
-        let group = try CatalogGroup.withBucket()
-        let before = try Self.row(group)
-        #expect(before.first == 1)
-        try group.send(Self.set([Self.rule]))
-        #expect(try Self.row(group).first == 2)
-        try group.send(Self.set([]))
-        #expect(try Self.row(group) == before)
     }
 
     @Test func `oversized rules are rejected when decoded`() throws {

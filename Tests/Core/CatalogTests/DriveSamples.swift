@@ -290,7 +290,7 @@ enum DriveSamples {
             AnyCommand(ChangeUser(ada, changes)),
             AnyCommand(SetQuota(5_000, of: drive)),
             AnyCommand(ChargeBucket(photos, sizeBytes: 7, to: ada)),
-            AnyCommand(SetBucketLimit(9, of: photos, ownedBy: alice, correctionBytes: -1)),
+            AnyCommand(SetBucketLimit(9, of: photos, ownedBy: alice)),
             AnyCommand(InviteUser(ada, token: UsersTests.token(2), lifetimeSeconds: 60)),
             AnyCommand(
                 AcceptInvitation(UsersTests.token(2), of: ada, password: UsersTests.other)),

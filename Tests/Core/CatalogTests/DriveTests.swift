@@ -239,10 +239,8 @@ import Wire
         #expect(outcome.files[1] == .chunkMarkedForDeletion(chunk(2).name))
         let command = CatalogFormatTests.command(AnyCommand(put))
         #expect(try CatalogCommand(decoding: command.encoded) == command)
-        var writer = ByteWriter()
-        CommandResult.write([CommandResult(outcome)], into: &writer)
-        var reader = ByteReader(writer.bytes)
-        #expect(try CommandResult.readAll(from: &reader, limit: 1) == [CommandResult(outcome)])
+        let result = CommandResult(outcome)
+        #expect(try CommandResult(decoding: result.encoded) == result)
         for number in UInt64(1)...3 {
             let lifecycle = try world.group.view.chunk(chunk(number).name, in: world.drive.slot)?
                 .lifecycle

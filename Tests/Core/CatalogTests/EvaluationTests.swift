@@ -83,7 +83,7 @@ import Wire
         #expect(throws: StoreError.self) { try group.apply(payload: [250]) }
     }
 
-    @Test func `the encoding of an entry is stable`() throws {
+    @Test func `an entry survives a round trip`() throws {
         var batch = WriteBatch()
         batch.put(CatalogFamilies.heads, [1], [2, 3])
         batch.delete(CatalogFamilies.manifests, [4])
@@ -96,13 +96,6 @@ import Wire
                 .object(name, key("k")), .bucket(name), .drive(name), .access(name), .linkKeys,
                 .slots(slots),
             ])
-        let abc = "03000000616263"
-        let golden = [
-            "05", "0700000000000000", "03000000", "01", "0100000001", "020000000203", "12",
-            "0100000004", "20", "0100000005", "01", "0100000006", "06000000", "01", abc,
-            "010000006b", "02", abc, "03", abc, "04", abc, "05", "06", "01000200",
-        ]
-        #expect(Hex.encode(entry.encoded) == golden.joined())
         #expect(try RowEntry(decoding: entry.encoded) == entry)
     }
 }

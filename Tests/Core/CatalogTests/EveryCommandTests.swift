@@ -9,7 +9,7 @@ import Wire
     /// The tags of all commands, discovered by decoding so that no list needs to be maintained.
     static let tags = (0...UInt8.max).filter { tag in
         do throws(FormatError) {
-            _ = try CatalogCommand(decoding: [1, 0, tag])
+            _ = try CatalogCommand(decoding: [2, 0, tag])
             return true
         } catch {
             if case .invalid("operation", _) = error { return false }
@@ -39,9 +39,9 @@ import Wire
 
     @Test func `no node may propose a command that this release does not know`() {
         let unknown = (0...UInt8.max).filter { !Self.tags.contains($0) }
-        let nameless = unknown.map { [1, 0, $0] }
-        let named = unknown.map { [1, 1] + Self.identity.encoded + [$0] }
-        for bytes in nameless + named + [[], [1], [1, 0], [1, 1, 0]] {
+        let nameless = unknown.map { [2, 0, $0] }
+        let named = unknown.map { [2, 1] + Self.identity.encoded + [$0] }
+        for bytes in nameless + named + [[], [2], [2, 0], [2, 1, 0]] {
             #expect(throws: FormatError.self, "\(bytes)") {
                 try CatalogCommand.proposer(ofEncoded: bytes)
             }

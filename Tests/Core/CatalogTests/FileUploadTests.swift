@@ -145,6 +145,27 @@ import Wire
         #expect(try world.send(self.complete(upload)) == .driveRefused(.noSuchUpload))
     }
 
+    @Test(arguments: [false, true])
+    func `a file request that goes with its folder releases its quota`(isPurged: Bool) throws {
+        let world = try DriveWorld(quotaBytes: 9)
+        let folder = try world.change(world.makeFolder(path("in"))).item.number
+        var create = CreateDriveLink(UsersTests.token(1), to: path("in"), in: world.drive, by: ada)
+        create.terms.role = .uploader
+        try world.change(create)
+        let link = unwrap(try world.ask(DriveLinkQuery(create.token, in: ada.slot)).found)
+        var plan = self.plan
+        plan.fingerprint = link.uploadPrefix + [UInt8](repeating: 0, count: 24)
+        _ = try self.open(plan, path("in/a"), world)
+        try world.change(world.delete(path("in")))
+        #expect(try world.send(world.put(path("b"))) == .driveRefused(.quotaExceeded))
+        if isPurged {
+            try world.change(PurgeItem(folder, in: world.drive, by: ada))
+        } else {
+            try world.send(RevokeNestedLinks(below: link.item, by: ada))
+        }
+        try world.change(world.put(path("b"), size: 9))
+    }
+
     @Test(arguments: [[1, 2, 3], [3, 2, 1], [2, 4, 3, 9, 1, 8], [5, 5, 6, 4]])
     func `parts may arrive in any order`(numbers: [Int]) {
         var parts = PartSet()

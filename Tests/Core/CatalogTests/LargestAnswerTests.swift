@@ -132,9 +132,7 @@ private final class LargestAnswers {
     }
 
     func askAboutBuckets() throws {
-        let (upload, now, sweep) = (
-            self.rows.upload, self.rows.world.group.time, CatalogLimits.sweepPage
-        )
+        let upload = self.rows.upload
         try self.page(BucketsQuery(ListBuckets(owner: nil)), hasMore: \.rows.hasMore)
         try self.page(ObjectsQuery(ListObjects(bucket: photos)), hasMore: \.hasMore)
         try self.page(VersionsQuery(ListVersions(bucket: photos)), hasMore: \.hasMore)
@@ -148,12 +146,6 @@ private final class LargestAnswers {
             hasMore: \.hasMore)
         try self.list(RevokedLinksQuery(of: photos), limit: CatalogLimits.revokedLinksPerBucket) {
             $0.revoked.count
-        }
-        try self.list(AbandonedUploadsQuery(untouchedSince: now, limit: sweep), limit: sweep) {
-            $0.count
-        }
-        try self.list(UnreferencedManifestsQuery(before: now, limit: sweep), limit: sweep) {
-            $0.count
         }
     }
 

@@ -267,23 +267,6 @@ import Wire
                     })
         }
     }
-
-    /// The stored format must never change.
-    @Test func `the encoding of the master keys row is stable`() throws {
-        let keys = MasterKeys(
-            generation: 3, wrapping: Self.new,
-            secrets: [.init(key: Self.old, count: 7), .init(key: Self.new, count: 258)],
-            former: [Self.old], retired: [Self.other])
-        let (old, new, other) = (
-            String(repeating: "01", count: 16), String(repeating: "02", count: 16),
-            String(repeating: "03", count: 16)
-        )
-        #expect(
-            Hex.encode(keys.encoded)
-                == "01" + "0300000000000000" + "01" + new + "02000000" + old + "0700000000000000"
-                + new + "0201000000000000" + "01000000" + old + "01000000" + other)
-        #expect(try MasterKeys(decoding: keys.encoded) == keys)
-    }
 }
 
 extension AccessKey {

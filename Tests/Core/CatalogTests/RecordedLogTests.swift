@@ -15,6 +15,12 @@ import Wire
     private static let file = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "Recordings/log.txt")
 
+    /// Commands, and the leader's time when it evaluated them.
+    @Wire struct CommandEntry: WireMessage {
+        let timestamp: Timestamp
+        @Limit(CatalogLimits.commandsPerEntry) let commands: [CatalogCommand]
+    }
+
     private struct Entry {
         let group: GroupID
         let payload: [UInt8]
@@ -44,7 +50,7 @@ import Wire
             let read = try? CommandEntry(decoding: entry.payload)
             // Drop entries in an outdated format; samples of their commands are appended instead.
             if isRewritten, !entry.payload.isEmpty, read?.encoded != entry.payload { continue }
-            let applied = try group.apply(payload: entry.payload)
+            let applied = try Self.apply(entry.payload, to: group)
             // Stop at the first mismatch, since all later digests differ too.
             try #require(isRewritten || Self.digest(applied) == entry.digest, "line \(number + 1)")
             rewritten +=
@@ -59,6 +65,15 @@ import Wire
         }
     }
 
+    private static func apply(_ payload: [UInt8], to group: CatalogGroup) throws -> Applied {
+        guard !payload.isEmpty else { return try group.apply(payload: []) }
+        let entry = try CommandEntry(decoding: payload)
+        let evaluation = try group.catalog.evaluate(
+            [entry.commands], at: group.index.next, clock: ClockReading(steady: entry.timestamp),
+            reading: group.store)
+        return try group.apply(payload: evaluation.payload)
+    }
+
     private static func digest(_ applied: Applied) -> String {
         String(applied.position.digest, radix: 16)
     }
@@ -71,27 +86,25 @@ import Wire
         for operation in try CatalogFormatTests.operations()
         where tags.contains(operation.encoded[0]) {
             for (id, group) in groups.sorted(by: { $0.key < $1.key }) {
+                func record(_ command: CatalogCommand) throws {
+                    let time = max(try group.view.clock().time, Timestamp(milliseconds: 1_000_000))
+                    let payload = CommandEntry(timestamp: time, commands: [command]).encoded
+                    let applied = try Self.apply(payload, to: group)
+                    lines += "\(id.rawValue) \(Hex.encode(payload)) \(Self.digest(applied))\n"
+                }
+                if try group.view.session(client) == nil {
+                    try record(CatalogCommand(OpenSession(client)))
+                }
                 if id != .system, let slot = operation.slot,
                     try group.view.ownership(of: slot) == nil
                 {
-                    let adopt = AdoptSlots(
-                        slots: SlotRange(first: slot, last: slot), epoch: Epoch(1))
-                    let payload = CommandEntry(
-                        timestamp: try #require(try group.view.applied()).time,
-                        commands: [CatalogCommand(adopt)]
-                    ).encoded
-                    let applied = try group.apply(payload: payload)
-                    lines += "\(id.rawValue) \(Hex.encode(payload)) \(Self.digest(applied))\n"
+                    let slots = SlotRange(first: slot, last: slot)
+                    try record(CatalogCommand(AdoptSlots(slots: slots, epoch: Epoch(1))))
                 }
                 let sequence = try group.view.session(client)?.firstUnused ?? 0
                 let identity = CommandIdentity(
                     session: client, sequence: sequence, firstUnacknowledged: sequence)
-                let payload = CommandEntry(
-                    timestamp: try #require(try group.view.applied()).time,
-                    commands: [CatalogCommand(identity: identity, operation: operation)]
-                ).encoded
-                let applied = try group.apply(payload: payload)
-                lines += "\(id.rawValue) \(Hex.encode(payload)) \(Self.digest(applied))\n"
+                try record(CatalogCommand(identity: identity, operation: operation))
             }
         }
         return lines

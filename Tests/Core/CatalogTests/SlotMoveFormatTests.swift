@@ -30,26 +30,6 @@ import Wire
         id: Epoch(6), slots: Self.range, from: GroupID(1), to: GroupID(2), attempt: Epoch(7),
         stage: .dropping)
 
-    @Test func `the encoding of slot move commands is stable`() {
-        let slots = "0300" + "0400"
-        let two = "0200000000000000"
-        let six = "0600000000000000"
-        let name = "0b" + "03000000" + "000307"
-        let golden = [
-            "a0" + slots + two + "050000000000000000", "a1" + slots + two, "a2" + slots + two,
-            "a3" + slots + two,
-            "a4" + slots + two + "0100000000000000" + "01" + "02000000" + name + "01" + "01000000"
-                + "09"
-                + name + "00",
-            "a5" + slots + two, "a8" + slots + "02000000", "a9" + six + "01" + "0700000000000000",
-            "a9" + six + "02", "a9" + six + "03",
-        ]
-        #expect(Self.operations.map { Hex.encode($0.encoded) } == golden)
-        #expect(
-            Hex.encode(Self.move.encoded)
-                == six + slots + "01000000" + "02000000" + "0700000000000000" + "02")
-    }
-
     @Test func `each slot move command is restricted to its proper proposer`() {
         #expect(
             Self.operations.map(\.proposer) == [

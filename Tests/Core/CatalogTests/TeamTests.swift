@@ -2,7 +2,6 @@ import Catalog
 import CatalogNames
 import Primitives
 import Testing
-import Wire
 
 @Suite struct TeamTests {
     private let bob = user("bob")
@@ -193,27 +192,6 @@ import Wire
         #expect(try signIn(.code(step: 6), 5) == .signedIn)
         #expect(try signIn(.recoveryCode(UsersTests.token(7)), 6) == .signedIn)
         #expect(try signIn(.recoveryCode(UsersTests.token(7)), 7) == .signInRefused)
-    }
-
-    @Test func `the downloads in version 2 of a link's row still count`() throws {
-        var writer = ByteWriter()
-        writer.write(UInt8(2))
-        UsersTests.token(1).encode(into: &writer)
-        DriveItem(.root, in: ada.drive).encode(into: &writer)
-        ada.encode(into: &writer)
-        writer.writeString("")
-        writer.write(UInt64(1))
-        writer.writeRaw([0, 0])
-        var terms = DriveLinkTerms()
-        terms.maxDownloads = 1
-        terms.encode(into: &writer)
-        writer.write(UInt32(1))
-        writer.write(UInt64(77))
-        writer.write(UInt64(2))
-        var reader = ByteReader(writer.bytes)
-        let link = try DriveLink(from: &reader)
-        #expect(link.downloads.map(\.counted) == [Timestamp(milliseconds: 2)])
-        #expect(reader.remaining == 0)
     }
 
     @Test func `a download may start over until it has had the whole file`() throws {

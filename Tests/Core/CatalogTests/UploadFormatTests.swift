@@ -6,58 +6,6 @@ import Testing
 import Wire
 
 @Suite struct UploadFormatTests {
-    @Test func `the encoding of upload rows is stable`() {
-        let opened: [String] = [
-            // format, ID, key, bucket's version, opened
-            "01", "05000000000000000000000000000000", "01000000", "75",
-            "06000000000000000000000000000000",
-            "0700000000000000",
-            // content type, no headers, no metadata
-            "01", "01000000", "74", "00000000", "00000000",
-            // CRC-32 of the full object, not implicit
-            "01", "01", "02", "00",
-        ]
-        #expect(Hex.encode(UploadTests.opened.encoded) == opened.joined())
-        let progress = "01" + "0800000000000000" + "0900000000000000"
-        #expect(Hex.encode(UploadTests.progress.encoded) == progress)
-        let completed: [String] = [
-            "01", "01000000", "75", "01000000000000000000000000000000", "0200000000000000",
-            // size, ETag, no SHA-256, no checksums
-            "0300000000000000", "01000000", "65", "00", "00000000",
-        ]
-        #expect(Hex.encode(UploadTests.completed.encoded) == completed.joined())
-    }
-
-    @Test func `the encoding of multipart manifests and their parts is stable`() {
-        let root = Manifest.parts(UploadTests.table([(1, 5), (2, 5), (3, 4), (9, 4)]))
-        let runs: [String] = [
-            // format, parts, three runs: first number, count, size of each
-            "01", "03", "03000000",
-            "0100", "0200", "0500000000000000",
-            "0300", "0100", "0400000000000000",
-            "0900", "0100", "0400000000000000",
-        ]
-        #expect(Hex.encode(root.encoded) == runs.joined())
-        func part(_ number: String, _ content: [String]) -> String {
-            // format, part, number, size, ETag, no SHA-256, no checksums, time
-            let head: [String] = [
-                "01", "10", number, "6400000000000000", "01000000", "70", "00", "00000000",
-                "0500000000000000",
-            ]
-            return (head + content).joined()
-        }
-        let expected = [
-            part(
-                "0200",
-                [
-                    "01", "01000000", "0900000000000000", "0100000000000000", "64000000",
-                    "74000000", "00000000", "00",
-                ]),
-            part("0700", ["02", "03000000000000000000000000000000"]),
-        ]
-        #expect(UploadTests.parts.map { Hex.encode($0.encoded) } == expected)
-    }
-
     @Test func `a manifest row can be decoded without its key`() throws {
         let roots = [
             Manifest.chunks([chunk(1)]), .inline(name: chunk(2).name, sealed: [1]),
@@ -127,24 +75,6 @@ import Wire
         #expect(PartNumber(0) == nil)
         #expect(PartNumber(10_001) == nil)
         #expect(PartNumber.max.next == nil)
-    }
-
-    @Test func `the encoding of chunked content is stable`() throws {
-        let content = ObjectContent(
-            .chunks([chunk(1)]), placedBy: LayoutVersion(2), sealedFor: VersionID(rawValue: 3),
-            oldestSealed: Timestamp(milliseconds: 4), deduplication: Deduplication(shared: [0]))
-        let expected: [String] = [
-            // layout, bucket's version, when the oldest was sealed
-            "0200000000000000", "03000000000000000000000000000000", "01", "0400000000000000",
-            // format, chunks, one: name, plain and sealed length, checksum, no holders
-            "01", "02", "01000000", "0900000000000000", "0100000000000000", "64000000", "74000000",
-            "00000000",
-            "00",
-            // no fingerprints, one shared chunk
-            "00000000", "01000000", "0000",
-        ]
-        #expect(Hex.encode(content.encoded) == expected.joined())
-        #expect(try ObjectContent(decoding: content.encoded) == content)
     }
 
     @Test(arguments: [

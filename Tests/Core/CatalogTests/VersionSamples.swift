@@ -11,7 +11,6 @@ enum VersionSamples {
     static let operations: [CatalogOperation] = [
         .setVersioning(photos, .suspended), .setVersionLifetime(photos, .seconds(86_400)),
         .setVersionLifetime(photos, nil),
-        AnyCommand(SetVersionLifetime(bucket: photos, lifetime: .seconds(5))),
         AnyCommand(QueueVersionExpiry(bucket: photos, pauseSeconds: 3_600)),
         .deleteVersion(DeleteVersion(bucket: photos, key: key("a"), version: .null)),
         .deleteVersion(DeleteVersion(bucket: photos, key: key("a"), version: name)),

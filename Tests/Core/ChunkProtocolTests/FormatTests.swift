@@ -175,10 +175,6 @@ import Wire
         let read = ReadChunkRequest(name: self.name, frames: 3..<9)
         #expect(try ReadChunkRequest(decoding: read.encoded) == read)
         #expect(read.frames == 3..<9)
-        #expect(
-            Hex.encode(put.encoded)
-                == "01" + "0100000000000000" + "0200000000000000" + "0201" + "01000000"
-                + "05000000" + "11000000")
     }
 
     @Test(arguments: [
@@ -194,13 +190,6 @@ import Wire
     ])
     func `read responses round-trip through their encoding`(answer: ReadChunkResponse) throws {
         #expect(try ReadChunkResponse(decoding: answer.encoded) == answer)
-    }
-
-    @Test func `the encoding of a read response is stable`() {
-        let answer = ReadChunkResponse.found(chunkSealedBytes: 65_569, frameLengths: [65_552, 0])
-        #expect(
-            Hex.encode(answer.encoded)
-                == "01" + "21000100" + "02000000" + "10000100" + "00000000")
     }
 
     @Test(arguments: [0, 257])

@@ -172,7 +172,6 @@ struct SyncTreesTests {
         #expect(try self.rows().map(\.key) == [[0]])
     }
 
-    /// A state that an older build wrote must stay readable.
     @Test func `the stored format doesn't change`() throws {
         _ = try self.committedTrees()
         let bytes = try self.rows().flatMap { $0.key + $0.value }

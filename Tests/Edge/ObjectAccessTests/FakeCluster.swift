@@ -192,7 +192,7 @@ extension FakeCluster {
                     chunks: keys.map { PlacedChunk(key: $0, homes: nodes) })),
         ]
         operations += nodes.map { node in
-            .confirmCopies(ConfirmCopies(node: node, asOf: LogIndex(.max), chunks: keys))
+            .confirmCopies(ConfirmCopies(node: node, asOf: LogIndex(1 << 61), chunks: keys))
         }
         try self.group.apply(operations.map { CatalogCommand(operation: $0) })
     }

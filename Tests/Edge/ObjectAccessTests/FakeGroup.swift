@@ -25,8 +25,7 @@ final class FakeGroup {
                         AdoptSlots(slots: SlotRange(first: $0.slot, last: $0.slot), epoch: Epoch(1))
                     ))
             } + [CatalogCommand(operation: .openSession(Self.session))])
-        guard let opened = try self.answer(.session(Self.session)).found(by: SessionQuery.self)
-        else {
+        guard let opened = try CatalogView(self.store).session(Self.session) else {
             throw StoreError.corrupt("no session was opened")
         }
         self.nextSequence = opened.firstSequence
@@ -70,14 +69,9 @@ final class FakeGroup {
 
     /// Releases all unreferenced manifests, as the sweep does.
     func sweep() throws(StoreError) {
-        while true {
-            let query = CatalogQuery.unreferencedManifests(
-                before: self.time + .seconds(1), limit: 1)
-            guard
-                let unreferenced = try self.answer(query).found(
-                    by: UnreferencedManifestsQuery.self),
-                let first = unreferenced.first
-            else { return }
+        while let first = try CatalogView(self.store).unreferencedManifests(
+            before: self.time + .seconds(1), limit: 1
+        ).first {
             try self.apply([CatalogCommand(operation: .sweepManifest(first))])
         }
     }

@@ -125,7 +125,6 @@ import Testing
         #expect(answer.message != Refusal(.forbidden).message)
     }
 
-    /// Clients of earlier releases read these bytes.
     @Test func `an error document matches the golden response`() {
         let id = RequestID(process: 0xab, count: 31, node: NodeID(3))
         let document = LinkErrorDocument.write(

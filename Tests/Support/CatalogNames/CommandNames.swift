@@ -196,7 +196,7 @@ extension CommandResult {
     package static func versionDeleted(wasMarker a: Bool) -> Self {
         Self(DeleteVersion.Outcome.versionDeleted(wasMarker: a))
     }
-    package static let versioningSet = Self(SetVersionLifetime.Outcome.versioningSet)
+    package static let versioningSet = Self(SetVersionExpiry.Outcome.versioningSet)
     package static func versionsExpired(isDone a: Bool) -> Self {
         Self(ExpireVersions.Outcome.versionsExpired(isDone: a))
     }

@@ -30,3 +30,10 @@ extension Catalog {
             invalidations: applied.invalidations, position: applied.position)
     }
 }
+
+extension ClockReading {
+    /// Creates the reading of a leader that has been running since 1970 with a correct clock.
+    package init(steady date: Timestamp) {
+        self.init(date: date, term: Term(1), uptime: .milliseconds(date.milliseconds))
+    }
+}

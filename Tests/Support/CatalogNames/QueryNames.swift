@@ -43,13 +43,6 @@ extension AnyQuery {
     package static func holdings(_ list: ListHoldings) -> Self { Self(HoldingsQuery(list)) }
     package static var repairLedger: Self { Self(RepairLedgerQuery()) }
     package static func upload(_ name: UploadName) -> Self { Self(UploadQuery(name)) }
-    package static func abandonedUploads(untouchedSince time: Timestamp, limit: Int) -> Self {
-        Self(AbandonedUploadsQuery(untouchedSince: time, limit: limit))
-    }
-    package static func unreferencedManifests(before time: Timestamp, limit: Int) -> Self {
-        Self(UnreferencedManifestsQuery(before: time, limit: limit))
-    }
-    package static func session(_ session: SessionID) -> Self { Self(SessionQuery(session)) }
     package static var applied: Self { Self(AppliedQuery()) }
     package static var masterKeys: Self { Self(MasterKeysQuery()) }
     package static var configuration: Self { Self(ConfigurationQuery()) }
@@ -78,7 +71,7 @@ extension CatalogAnswer {
         .found(AnyAnswer(Page(answer), to: ManifestPartsQuery.self))
     }
     package static func deduplicated(_ answer: [ChunkReference?]) -> Self {
-        .found(AnyAnswer(answer, to: DeduplicatedChunksQuery.self))
+        .found(AnyAnswer(FoundChunks(answer), to: DeduplicatedChunksQuery.self))
     }
     package static func revokedLinks(_ answer: RevokedLinks) -> Self {
         .found(AnyAnswer(answer, to: RevokedLinksQuery.self))
@@ -106,15 +99,6 @@ extension CatalogAnswer {
     }
     package static func holdings(_ answer: HoldingsPage) -> Self {
         .found(AnyAnswer(answer, to: HoldingsQuery.self))
-    }
-    package static func abandonedUploads(_ answer: [UploadName]) -> Self {
-        .found(AnyAnswer(answer, to: AbandonedUploadsQuery.self))
-    }
-    package static func unreferencedManifests(_ answer: [UnreferencedManifest]) -> Self {
-        .found(AnyAnswer(answer, to: UnreferencedManifestsQuery.self))
-    }
-    package static func session(_ answer: Session) -> Self {
-        .found(AnyAnswer(answer, to: SessionQuery.self))
     }
     package static func applied(_ answer: AppliedPosition) -> Self {
         .found(AnyAnswer(answer, to: AppliedQuery.self))

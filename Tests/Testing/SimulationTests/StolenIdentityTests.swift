@@ -19,12 +19,9 @@ struct StolenIdentityTests {
     private static let forbidden = "holdfast_peer_calls_forbidden_total"
 
     /// Runs a scenario on three nodes with all roles, a store (4), an edge (5) and a meta node (6).
-    private func run(
-        certifiesRoles: Bool = true, _ scenario: @escaping @Sendable (Testbed) async throws -> Void
-    ) throws {
+    private func run(_ scenario: @escaping @Sendable (Testbed) async throws -> Void) throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
-        settings.certifiesRoles = certifiesRoles
         try Testbed(settings).run { testbed in
             let admin = testbed.cluster.makeOperator()
             for roles in [NodeRoles.store, .edge, .meta] {
@@ -61,12 +58,9 @@ struct StolenIdentityTests {
         }
     }
 
-    @Test(arguments: [true, false])
-    func `a store's identity gets no key, and reads and writes no user's data`(
-        certifiesRoles: Bool
-    ) throws {
-        try self.run(certifiesRoles: certifiesRoles) { testbed in
-            let thief = try Thief(testbed, as: NodeID(4), roles: certifiesRoles ? .store : [])
+    @Test func `a store's identity gets no key, and reads and writes no user's data`() throws {
+        try self.run { testbed in
+            let thief = try Thief(testbed, as: NodeID(4), roles: .store)
             let (meta, voter, bucket) = (NodeID(1), NodeID(2), testbed.client.bucket)
             let group = try #require(try testbed.node(0).cluster.group(owning: bucket.slot))
             let store = Caller(NodeID(4), roles: .store)
@@ -153,9 +147,8 @@ struct StolenIdentityTests {
         }
     }
 
-    @Test func `voters that were added later, without certified roles, survive a power cut`() throws
-    {
-        try self.run(certifiesRoles: false) { testbed in
+    @Test func `voters that were added later survive a power cut`() throws {
+        try self.run { testbed in
             let admin = testbed.cluster.makeOperator()
             try await testbed.cluster.drain(testbed[0], by: admin)
             try await testbed.cluster.awaitVotes(of: testbed[5], by: admin)

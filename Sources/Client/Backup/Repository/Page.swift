@@ -6,21 +6,21 @@ import Wire
 /// the page had then, and each later backup adds one if rows have changed.
 ///
 /// Changes are scattered, so storing changed pages whole would store most pages every time.
-struct Page: Equatable, Sendable {
+@Wire struct Page: WireMessage, Equatable {
     /// The key of the first row.
-    let firstKey: [UInt8]
+    @Limit(RepositoryFormat.maxBlobBytes) let firstKey: [UInt8]
     /// A keyed hash of the rows, by which the next backup recognizes them.
     let digest: BlobID
     /// The blobs of `RowChange`s, oldest first.
-    let layers: [BlobID]
+    @Limit(RepositoryFormat.maxBlobBytes) let layers: [BlobID]
     /// The total size of the layers before compression.
     let layerBytes: UInt32
 }
 
 /// A row that a layer sets, or deletes if `value` is `nil`.
-struct RowChange: Equatable, Sendable {
-    let key: [UInt8]
-    let value: [UInt8]?
+@Wire struct RowChange: WireMessage, Equatable {
+    @Limit(RepositoryFormat.maxBlobBytes) let key: [UInt8]
+    @Limit(RepositoryFormat.maxBlobBytes) let value: [UInt8]?
 
     /// Returns the changes that turn `old` into `new`. All three are in key order.
     static func between(_ old: [KeyValue], and new: [KeyValue]) -> [RowChange] {
@@ -77,35 +77,5 @@ extension BlobIndex {
         var rows: [KeyValue] = []
         for layer in layers { rows = RowChange.apply(try layer.get(), to: rows) }
         return rows
-    }
-}
-
-extension Page: WireMessage {
-    func encode(into writer: inout ByteWriter) {
-        writer.writeBytes(self.firstKey)
-        self.digest.encode(into: &writer)
-        writer.writeArray(self.layers) { $1.encode(into: &$0) }
-        writer.write(self.layerBytes)
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        self.firstKey = Array(try reader.readBytes(field: "key", limit: reader.remaining))
-        self.digest = try BlobID(from: &reader)
-        self.layers = try reader.readAll("layers")
-        self.layerBytes = try reader.read()
-    }
-}
-
-extension RowChange: WireMessage {
-    func encode(into writer: inout ByteWriter) {
-        writer.writeBytes(self.key)
-        writer.writeOptional(self.value) { $0.writeBytes($1) }
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        self.key = Array(try reader.readBytes(field: "key", limit: reader.remaining))
-        self.value = try reader.readOptional { reader throws(FormatError) in
-            Array(try reader.readBytes(field: "value", limit: reader.remaining))
-        }
     }
 }

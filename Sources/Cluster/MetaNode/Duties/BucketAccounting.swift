@@ -10,8 +10,6 @@ import Telemetry
 struct BucketAccounting: LeaderDuty {
     static let name = "bucket accounting"
     private let lead: LeaderContext
-    /// Buckets from earlier releases have no usage row, so each new leader counts them once.
-    private var hasCountedOldBuckets = false
     /// The cursor for the next step, or `nil` between rounds.
     private var last: BucketUsage?
 
@@ -25,16 +23,11 @@ struct BucketAccounting: LeaderDuty {
     mutating func defaultPause() -> Duration { Self.period }
 
     mutating func step() async throws(StoreError) -> Duration? {
-        if !self.hasCountedOldBuckets {
-            self.hasCountedOldBuckets = try await self.countOldBuckets()
-        }
         let last = self.last
         let usages =
             try await self.lead.read { (view) throws(StoreError) in
                 try view.usages(after: last, limit: Self.bucketsPerStep)
             } ?? []
-        // The bucket may have moved here before its old group counted it.
-        for usage in usages where !usage.isCounted { _ = try await self.count(usage) }
         for owner in Set(usages.map(\.owner)).sorted() {
             guard let user = UserName(owner.text) else { continue }
             do throws(ClusterError) {
@@ -63,46 +56,5 @@ struct BucketAccounting: LeaderDuty {
             let set = SetBucketLimit(limit, of: usage.bucket, ownedBy: usage.owner)
             guard await self.lead.propose([AnyCommand(set)]) != nil else { return }
         }
-    }
-
-    /// Returns `false` if it could not finish.
-    private func countOldBuckets() async throws(StoreError) -> Bool {
-        var last: BucketName?
-        repeat {
-            let list = ListBuckets(owner: nil, after: last, limit: Self.bucketsPerStep)
-            let page = try await self.lead.read { (view) throws(StoreError) in
-                let buckets = try view.buckets(list)
-                var usages: [BucketUsage] = []
-                for bucket in buckets where !bucket.isDrive {
-                    usages.append(try view.usage(of: bucket.name, ownedBy: bucket.owner))
-                }
-                return (usages, buckets.next)
-            }
-            guard let (usages, next) = page else { return false }
-            for usage in usages where !usage.isCounted {
-                guard try await self.count(usage) else { return false }
-            }
-            guard await self.lead.isLeading(after: Self.stepPause) else { return false }
-            last = next
-        } while last != nil
-        return true
-    }
-
-    /// Returns `false` if the result could not be recorded.
-    private func count(_ usage: BucketUsage) async throws(StoreError) -> Bool {
-        let begun = try await self.lead.read { (view) throws(StoreError) in
-            try BucketCount(of: usage.bucket, ownedBy: usage.owner, in: view)
-        }
-        guard var count = begun else { return false }
-        while !count.isDone {
-            guard await self.lead.isLeading(after: Self.stepPause) else { return false }
-            count = try await self.lead.blocking { [count] () throws(StoreError) in
-                try count.advanced()
-            }
-        }
-        let set = SetBucketLimit(
-            usage.limitBytes, of: usage.bucket, ownedBy: usage.owner,
-            correctionBytes: count.correctionBytes)
-        return await self.lead.propose([AnyCommand(set)]) != nil
     }
 }

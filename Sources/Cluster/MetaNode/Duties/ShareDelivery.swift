@@ -6,13 +6,17 @@ import Primitives
 import Telemetry
 
 /// Delivers this group's share notices and notifications to the recipients' groups. Whatever fails
-/// stays queued for the next step.
+/// stays queued for the next pass.
 struct ShareDelivery: LeaderDuty {
     static let name = "share delivery"
     private let lead: LeaderContext
     /// The recipients' slots that failed in this step. One unavailable group must not block the
     /// others.
     private var silent: Set<Slot> = []
+    /// The rows after which the next step continues, or `nil` to start over. Otherwise a page of
+    /// undeliverable rows would block all later ones.
+    private var lastNotice: ShareNotice?
+    private var lastNotification: UserNotification?
 
     private static let pause: Duration = .milliseconds(500)
     private static let busyPause: Duration = .milliseconds(10)
@@ -26,10 +30,11 @@ struct ShareDelivery: LeaderDuty {
     mutating func defaultPause() -> Duration { Self.pause }
 
     mutating func step() async throws(StoreError) -> Duration? {
+        let (lastNotice, lastNotification) = (self.lastNotice, self.lastNotification)
         let queued = try await self.lead.read { (view) throws(StoreError) in
             (
-                try view.shareNotices(limit: Self.rowsPerStep),
-                try view.queuedNotifications(limit: Self.rowsPerStep)
+                try view.shareNotices(after: lastNotice, limit: Self.rowsPerStep),
+                try view.queuedNotifications(after: lastNotification, limit: Self.rowsPerStep)
             )
         }
         guard let (notices, notifications) = queued else { return nil }
@@ -39,6 +44,7 @@ struct ShareDelivery: LeaderDuty {
             try await cluster.deliver(notice, deadline: deadline)
         }
         for (notice, error) in failures { self.failed(notice.recipient, error) }
+        self.lastNotice = notices.count == Self.rowsPerStep ? notices.last : nil
         // Notices go first, because a revoked share stays listed until its notice arrives.
         if notices.count == Self.rowsPerStep, failures.isEmpty { return Self.busyPause }
         for notification in notifications where !self.silent.contains(notification.recipient.slot) {
@@ -46,6 +52,7 @@ struct ShareDelivery: LeaderDuty {
                 try await self.deliver(notification)
             } catch { self.failed(notification.recipient, error) }
         }
+        self.lastNotification = notifications.count == Self.rowsPerStep ? notifications.last : nil
         return notifications.count == Self.rowsPerStep && self.silent.isEmpty ? Self.busyPause : nil
     }
 

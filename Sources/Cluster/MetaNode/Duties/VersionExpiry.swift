@@ -13,15 +13,12 @@ struct VersionExpiry: LeaderDuty {
     static let name = "version expiry"
     private let lead: LeaderContext
     private var periods: JitteredPeriods
-    /// Release 0.1 did not queue buckets, so each new leader looks for unqueued ones once.
-    private var hasQueuedFormerBuckets = false
 
     /// The time between checks of the queue.
     private static let pause: Duration = .seconds(5)
     /// The keys per step and the pause between steps.
     private static let keysPerStep = 512
     private static let stepPause: Duration = .milliseconds(100)
-    private static let bucketsPerStep = 100
 
     init(_ lead: LeaderContext) {
         self.lead = lead
@@ -33,9 +30,6 @@ struct VersionExpiry: LeaderDuty {
     }
 
     mutating func step() async throws(StoreError) -> Duration? {
-        if !self.hasQueuedFormerBuckets {
-            self.hasQueuedFormerBuckets = try await self.queueFormerBuckets()
-        }
         guard let time = await self.lead.reading else { return nil }
         let due = try await self.lead.read { (view) throws(StoreError) in
             try view.bucketsToExpire(at: time).map { (name) throws(StoreError) in
@@ -47,38 +41,11 @@ struct VersionExpiry: LeaderDuty {
                 guard try await self.expireVersions(in: bucket) else { return nil }
             }
             let period = self.periods.next(of: self.lead.settings.sweep.expiryPeriod)
-            guard await self.queue([name], after: period) else { return nil }
+            let queue = QueueVersionExpiry(
+                bucket: name, pauseSeconds: UInt32(clamping: period.components.seconds))
+            guard await self.lead.propose([AnyCommand(queue)]) != nil else { return nil }
         }
         return nil
-    }
-
-    /// Returns `false` if the leadership ended or the node is stopping.
-    private func queueFormerBuckets() async throws(StoreError) -> Bool {
-        var last: BucketName?
-        repeat {
-            let list = ListBuckets(owner: nil, after: last, limit: Self.bucketsPerStep)
-            let found = try await self.lead.read { (view) throws(StoreError) in
-                let buckets = try view.buckets(list)
-                var former: [BucketName] = []
-                for bucket in buckets where bucket.versionLifetime != nil {
-                    if try !view.isQueuedForExpiry(bucket.name) { former.append(bucket.name) }
-                }
-                return (former, buckets.next)
-            }
-            guard let (former, next) = found, await self.queue(former, after: .zero),
-                await self.lead.isLeading(after: Self.stepPause)
-            else { return false }
-            last = next
-        } while last != nil
-        return true
-    }
-
-    private func queue(_ buckets: [BucketName], after pause: Duration) async -> Bool {
-        guard !buckets.isEmpty else { return true }
-        let seconds = UInt32(clamping: pause.components.seconds)
-        return await self.lead.propose(
-            buckets.map { AnyCommand(QueueVersionExpiry(bucket: $0, pauseSeconds: seconds)) })
-            != nil
     }
 
     /// Returns `false` if the leadership ended or the node is stopping.

@@ -29,8 +29,7 @@ final class Evaluator {
 
     /// The result of the work in the pool.
     struct Outcome: Sendable {
-        /// `nil` if the overlay couldn't be built yet.
-        let evaluation: Evaluation?
+        let evaluation: Evaluation
         let overlay: LogOverlay
     }
 
@@ -123,10 +122,10 @@ final class Evaluator {
     }
 
     private func propose(
-        _ evaluation: Evaluation?, of running: Running, _ driver: GroupDriver,
+        _ evaluation: Evaluation, of running: Running, _ driver: GroupDriver,
         on meta: isolated MetaNode
     ) {
-        guard let evaluation, !running.proposals.isEmpty,
+        guard !running.proposals.isEmpty,
             running.position == driver.replica.nextPosition
         else { return Self.refuse(running.proposals, .overloaded) }
         var (results, rest) = (evaluation.results[...], running.proposals[...])
@@ -162,9 +161,7 @@ final class Evaluator {
                 let outcome = try await meta.environment.blocking(.metadata) {
                     () throws(StoreError) -> Outcome in
                     var overlay = overlay
-                    guard let reader = try overlay.reader(of: state.store, after: unapplied) else {
-                        return Outcome(evaluation: nil, overlay: overlay)
-                    }
+                    let reader = try overlay.reader(of: state.store, after: unapplied)
                     let evaluation = try state.catalog.evaluate(
                         requests.map { $0.commands.map { CatalogCommand(reading: $0[...]) } },
                         at: position.index, clock: clock, history: history, reading: reader)

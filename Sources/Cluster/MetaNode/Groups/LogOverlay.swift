@@ -30,11 +30,10 @@ package struct LogOverlay: Sendable {
     /// the state applies no other entries.
     ///
     /// - Parameter unapplied: The end of the log, with at least the entries that `state` lacks.
-    /// - Returns: `nil` if one of them is a `CommandEntry`, which must be applied first.
     /// - Throws: `StoreError.corrupt` if an entry can't be decoded.
     package mutating func reader(
         of state: any OrderedReader, after unapplied: [Entry]
-    ) throws(StoreError) -> (any OrderedReader)? {
+    ) throws(StoreError) -> any OrderedReader {
         var layer = Layer(state: state, reader: OverlayReader(over: state))
         var missing = unapplied[...]
         let maxBytes = unapplied.reduce(Self.slackBytes) { $0 + 2 * $1.sizeBytes }
@@ -49,7 +48,6 @@ package struct LogOverlay: Sendable {
             guard entry.kind == .command else { continue }
             let writes = try Catalog.pendingWrites(
                 of: entry.payload, at: entry.index, term: entry.term)
-            guard let writes else { return nil }
             layer.reader.append(writes)
         }
         self.layer = layer

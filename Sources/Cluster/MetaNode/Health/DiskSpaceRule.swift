@@ -1,7 +1,8 @@
 import Primitives
+import Wire
 
 /// The state of the metadata disk. The raw values are part of the wire protocol.
-package enum DiskSpace: UInt8, Hashable, Sendable {
+package enum DiskSpace: UInt8, WireMessage, Hashable {
     /// All commands are accepted.
     case ample = 1
     /// Free space fell below `lowSpaceBytes`. Commands that grow the state are refused, and the

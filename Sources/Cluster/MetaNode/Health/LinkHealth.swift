@@ -110,7 +110,7 @@ package struct LinkHealth: Equatable, Sendable {
 
 /// The grade of one direction of a link. The gap between `clean` and `lossy` is wide, so that links
 /// with equal loss practically never get both grades. The raw values are on the wire.
-package enum LinkQuality: UInt8, Comparable, Sendable {
+package enum LinkQuality: UInt8, WireMessage, Comparable {
     /// None of the last 20 seconds was errored.
     case clean = 1
     case unsteady = 2
@@ -141,27 +141,9 @@ private struct ErroredSeconds: Equatable, Sendable {
 }
 
 /// What a heartbeat tells its receiver about the sender's links.
-package struct LinkReport: WireMessage, Equatable, Sendable {
+@Wire package struct LinkReport: WireMessage, Equatable {
     /// How the receiver's heartbeats arrive at the sender.
     package let quality: LinkQuality
     /// Whether the sender has clean links to a majority.
     package let isWellConnected: Bool
-
-    package init(quality: LinkQuality, isWellConnected: Bool) {
-        self.quality = quality
-        self.isWellConnected = isWellConnected
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.quality.rawValue)
-        writer.write(self.isWellConnected)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        guard let quality = LinkQuality(rawValue: try reader.read()) else {
-            throw .invalid(field: "link quality", offset: reader.offset - 1)
-        }
-        self.quality = quality
-        self.isWellConnected = try reader.readFlag("well connected")
-    }
 }

@@ -4,42 +4,18 @@ import Wire
 
 /// Hashes of a replica's state and log up to an index. They are equal on all replicas, unless a bad
 /// disk, bad memory or nondeterministic code has corrupted one.
-package struct ReplicaDigest: Hashable, Sendable {
+@Wire package struct ReplicaDigest: WireMessage, Hashable {
     /// See `AppliedPosition.digest`.
     package let state: UInt64
     /// See `Entry.chain`.
     package let log: UInt64
-
-    package init(state: UInt64, log: UInt64) {
-        self.state = state
-        self.log = log
-    }
 }
 
 /// A replica's digest at its applied index, as sent with heartbeats.
-package struct StateClaim: WireMessage, Equatable {
+@Wire package struct StateClaim: WireMessage, Equatable {
     package let group: GroupID
     package let applied: LogIndex
     package let digest: ReplicaDigest
-
-    package init(group: GroupID, applied: LogIndex, digest: ReplicaDigest) {
-        self.group = group
-        self.applied = applied
-        self.digest = digest
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.group.rawValue)
-        writer.write(self.applied.rawValue)
-        writer.write(self.digest.state)
-        writer.write(self.digest.log)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.group = GroupID(try reader.read())
-        self.applied = try reader.readIndex()
-        self.digest = ReplicaDigest(state: try reader.read(), log: try reader.read())
-    }
 }
 
 /// Compares a replica's digests with those that its peers claim. A pure value.

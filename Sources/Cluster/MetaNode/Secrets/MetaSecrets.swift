@@ -17,7 +17,7 @@ package final class MetaSecrets: Sendable {
         package static func linkKey(_ id: String) -> String { "private key of link key \(id)" }
 
         package static func twoFactor(of user: UserName) -> String {
-            "second factor of \(user)"  // A legacy name: it is associated data.
+            "two-factor secret of \(user)"
         }
 
         package static func of(_ place: SecretLocation) -> String {

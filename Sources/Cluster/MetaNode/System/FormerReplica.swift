@@ -110,43 +110,14 @@ extension GroupDriver {
 }
 
 /// Asks a voter whether the caller may remove its replica of the group.
-package struct MayLeaveRequest: WireMessage, Equatable {
+@Wire package struct MayLeaveRequest: WireMessage, Equatable {
     package let group: GroupID
-
-    package init(group: GroupID) { self.group = group }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        writer.write(self.group.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(1)
-        self.group = GroupID(try reader.read())
-    }
 }
 
-/// The answer to `MayLeaveRequest`. A node that gets another version, such as the boolean version
-/// 1, keeps its replica.
-package struct MayLeaveResponse: WireMessage, Equatable {
-    private static let version: UInt8 = 2
-
+/// The answer to `MayLeaveRequest`.
+@Wire package struct MayLeaveResponse: WireMessage, Equatable {
     /// The voter's latest durable configuration, or `nil` if the caller may still be needed.
     package let members: Configuration?
-
-    package init(members: Configuration?) { self.members = members }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.version)
-        writer.writeOptional(self.members) { $1.encode(into: &$0) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.version)
-        self.members = try reader.readOptional { reader throws(FormatError) in
-            try Configuration(from: &reader)
-        }
-    }
 
     /// Returns whether a majority of some configuration's voters reported that configuration.
     package static func allowRemoval(_ answers: [NodeID: Configuration]) -> Bool {

@@ -4,8 +4,8 @@ import Wire
 
 /// Returns the latest changes to an item from the audit log, newest first. Anyone who can read the
 /// item may ask, and sees the changes since they got access.
-package struct ActivityQuery: Query {
-    package static let rules = QueryRules(tag: 127, answerTag: 127, mayAnswerFromMemory: false)
+@Wire package struct ActivityQuery: Query {
+    package static let rules = QueryRules(tag: 127, mayAnswerFromMemory: false)
 
     package let item: DriveItem
     package let subject: Subject
@@ -53,27 +53,5 @@ package struct ActivityQuery: Query {
             entries.append(entry)
         }
         return .found(entries)
-    }
-
-    package static func write(_ answer: [AuditEntry], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(
-        from reader: inout ByteReader
-    ) throws(FormatError) -> [AuditEntry] {
-        try reader.readMessages(field: "entries", limit: Self.maxEntries)
-    }
-}
-
-extension ActivityQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.item)
-        writer.write(self.subject)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let item = try DriveItem(from: &reader)
-        self.init(of: item, for: try Subject(from: &reader))
     }
 }

@@ -2,9 +2,9 @@ import Primitives
 import Wire
 
 /// What an audited action changed, beyond the name of its item or account.
-package struct AuditDetails: Equatable, Sendable, ExpressibleByDictionaryLiteral {
+@Wire package struct AuditDetails: WireMessage, Equatable, ExpressibleByDictionaryLiteral {
     /// Raw values are stored and never change. The files API exposes the case names.
-    package enum Key: UInt8, CaseIterable, Sendable {
+    package enum Key: UInt8, CaseIterable, Comparable, WireMessage {
         /// The user or team that gained or lost a grant, or whose lock was broken.
         case user = 1
         /// The new role of a grant, link or team member, or `none`.
@@ -34,11 +34,13 @@ package struct AuditDetails: Equatable, Sendable, ExpressibleByDictionaryLiteral
         case reason = 15
         /// See `FileDetails.sender`.
         case sender = 30
+
+        package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
     }
 
     private static let valueLimitBytes = 1_024
 
-    private var values: [Key: String] = [:]
+    @Limit(Key.allCases.count, Self.valueLimitBytes) private var values: [Key: String] = [:]
 
     /// Creates details from the pairs that have a value.
     package init(dictionaryLiteral pairs: (Key, String?)...) {
@@ -54,7 +56,7 @@ package struct AuditDetails: Equatable, Sendable, ExpressibleByDictionaryLiteral
 
     /// The details in the order of their keys.
     package var pairs: [(key: Key, value: String)] {
-        self.values.sorted { $0.key.rawValue < $1.key.rawValue }
+        self.values.sorted { $0.key < $1.key }
     }
 
     /// Returns the value for a setting that may be absent.
@@ -77,29 +79,5 @@ extension AuditDetails {
         if link.terms.maxDownloads != before?.terms.maxDownloads {
             self[.maxDownloads] = Self.text(link.terms.maxDownloads)
         }
-    }
-}
-
-/// There is at least one pair, and the keys ascend.
-extension AuditDetails: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(self.values.count))
-        for (key, value) in self.pairs {
-            writer.write(key.rawValue)
-            writer.writeString(value)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        var last: UInt8 = 0
-        for _ in 0..<(try reader.read(UInt8.self)) {
-            guard let key = Key(rawValue: try reader.read()), key.rawValue > last else {
-                throw .invalid(field: "details", offset: at)
-            }
-            self.values[key] = try reader.readString(field: "detail", limit: Self.valueLimitBytes)
-            last = key.rawValue
-        }
-        guard !self.isEmpty else { throw .invalid(field: "details", offset: at) }
     }
 }

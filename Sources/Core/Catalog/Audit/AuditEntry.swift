@@ -3,39 +3,24 @@ import Primitives
 import Wire
 
 /// An event in a drive or an account, and the user who caused it. Entries are kept for 90 days.
-package struct AuditEntry: Equatable, Sendable {
-    package internal(set) var time: Timestamp
-    package let user: UserName
-    package let origin: RequestOrigin
-    package let action: AuditAction
+@Wire package struct AuditEntry: WireMessage, Equatable {
+    @Label("_") package let action: AuditAction
+    @Label("by") package let user: UserName
+    @Label("from") package let origin: RequestOrigin
+    @Label("at") package internal(set) var time: Timestamp
     /// The affected item, or `nil` for an account event.
-    package let item: ItemNumber?
+    package private(set) var item: ItemNumber?
     /// The item's name at the time of the event, or the name of the affected account.
-    package let name: String
+    @Limit(CatalogLimits.itemNameBytes.upperBound) package let name: String
     /// The number of events that this entry aggregates. Reads are aggregated, and so are the files
     /// that one command stores in a folder; in that case `item` and `name` identify the folder.
-    package let count: UInt32
-    package let details: AuditDetails
-
-    package init(
-        _ action: AuditAction, by user: UserName, from origin: RequestOrigin,
-        at time: Timestamp,
-        item: ItemNumber? = nil, name: String, count: UInt32 = 1, details: AuditDetails = [:]
-    ) {
-        self.time = time
-        self.user = user
-        self.origin = origin
-        self.action = action
-        self.item = item
-        self.name = name
-        self.count = count
-        self.details = details
-    }
+    package private(set) var count: UInt32 = 1
+    package private(set) var details: AuditDetails = [:]
 }
 
 /// The kind of an audit event. Raw values are stored and never change. The files API exposes the
 /// case names.
-package enum AuditAction: UInt8, CaseIterable, Sendable {
+package enum AuditAction: UInt8, CaseIterable, WireMessage {
     case read = 1
     case created = 2
     case changed = 3
@@ -101,41 +86,5 @@ extension OpenEntry {
             AuditRows.self,
             CatalogKeys.audit(at: self.now, self.version, ordinal: ordinal, in: drive),
             entry.encoded)
-    }
-}
-
-extension AuditEntry: WireMessage {
-    /// Version 2 appends `details`, and is written only if there are any.
-    private static let formatVersion: UInt8 = 2
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.details.isEmpty ? 1 : Self.formatVersion)
-        writer.write(self.time)
-        writer.write(self.user)
-        writer.write(self.origin)
-        writer.write(self.action.rawValue)
-        writer.writeOptional(self.item) { $0.write($1.rawValue) }
-        writer.writeString(self.name)
-        writer.write(self.count)
-        if !self.details.isEmpty { writer.write(self.details) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.formatVersion)
-        let time = try reader.readTimestamp()
-        let user = try UserName(from: &reader)
-        let origin = try RequestOrigin(from: &reader)
-        let at = reader.offset
-        guard let action = AuditAction(rawValue: try reader.read()) else {
-            throw .invalid(field: "action", offset: at)
-        }
-        self.init(
-            action, by: user, from: origin, at: time,
-            item: try reader.readOptional { (reader) throws(FormatError) in
-                ItemNumber(rawValue: try reader.read())
-            },
-            name: try reader.readString(
-                field: "name", limit: CatalogLimits.itemNameBytes.upperBound),
-            count: try reader.read(), details: version >= 2 ? try AuditDetails(from: &reader) : [:])
     }
 }

@@ -3,15 +3,14 @@ import Primitives
 import Wire
 
 /// Returns one page of a drive's audit log, newest first. Requires the manager role on the root.
-package struct AuditQuery: Query {
-    package static let rules = QueryRules(tag: 80, answerTag: 80, mayAnswerFromMemory: false)
+@Wire package struct AuditQuery: Query {
+    package static let rules = QueryRules(tag: 80, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     /// The previous page's `next`, or `nil` for the first page.
     package let after: KeySuffix?
-    /// At most `CatalogLimits.listPage`.
-    package let limit: Int
+    @Limit(CatalogLimits.listPage) package let limit: Int
 
     /// The size of every cursor.
     package static let cursorBytes = 18
@@ -44,20 +43,3 @@ package struct AuditQuery: Query {
 }
 
 package typealias AuditPage = Page<AuditEntry, KeySuffix>
-
-extension AuditQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.writeOptionalMessage(self.after)
-        writer.write(UInt32(self.limit))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        self.init(
-            of: drive, for: subject, after: try reader.readOptionalMessage(),
-            limit: try reader.readPageLimit(CatalogLimits.listPage))
-    }
-}

@@ -4,18 +4,12 @@ import Wire
 
 /// Appends events to a drive's audit log that no command in its group records itself: reads, which
 /// edges aggregate, copied links, and account changes.
-package struct RecordAudit: Command {
+@Wire package struct RecordAudit: Command {
     package static let rules = CommandRules(
         tag: 83, scope: .dataGroups, proposer: .edge)
 
-    package let drive: BucketName
-    /// At most `CatalogLimits.auditEntriesPerCommand`.
-    package let entries: [AuditEntry]
-
-    package init(_ entries: [AuditEntry], in drive: BucketName) {
-        self.drive = drive
-        self.entries = entries
-    }
+    @Label("_") @Limit(CatalogLimits.auditEntriesPerCommand) package let entries: [AuditEntry]
+    @Label("in") package let drive: BucketName
 
     package enum Outcome: UInt8, CommandOutcome {
         case auditRecorded = 33
@@ -42,19 +36,5 @@ package struct RecordAudit: Command {
             try entry.notifications.audited(event, in: bucket)
         }
         return .auditRecorded
-    }
-}
-
-extension RecordAudit: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.writeMessages(self.entries)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        self.init(
-            try reader.readMessages(
-                field: "entries", limit: CatalogLimits.auditEntriesPerCommand), in: drive)
     }
 }

@@ -7,7 +7,7 @@ import Wire
 /// Until it expires, a data group authorises no deletions, so the chunks of the backup's rows stay
 /// readable. In group 0 it keeps other such processes out. The row outlives the lease, so that its
 /// holder can still renew it if nobody else has held it since.
-package struct BackupLease: Equatable, Sendable {
+@Wire package struct BackupLease: WireMessage, Equatable {
     /// How long a lease lasts unless it is renewed.
     package static let lifetime = Duration.seconds(60)
     static let key = [CatalogKeys.Kind.backupLease.rawValue]
@@ -20,12 +20,12 @@ package struct BackupLease: Equatable, Sendable {
 }
 
 /// Acquires, renews or releases a group's `BackupLease`.
-package struct SetBackupLease: Command {
+@Wire package struct SetBackupLease: Command {
     package static let rules = CommandRules(
         tag: 166, scope: .anyGroup, proposer: .metaNode, isIdempotent: true)
 
     /// Raw values never change.
-    package enum Action: UInt8, Sendable {
+    package enum Action: UInt8, WireMessage {
         /// Refused while another holder's lease is valid.
         case acquire = 1
         /// Refused if another holder has acquired the lease since.
@@ -33,13 +33,8 @@ package struct SetBackupLease: Command {
         case release = 3
     }
 
-    package let action: Action
+    @Label("_") package let action: Action
     package let holder: UInt64
-
-    package init(_ action: Action, holder: UInt64) {
-        self.action = action
-        self.holder = holder
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case backupLeaseSet = 166
@@ -58,36 +53,5 @@ package struct SetBackupLease: Command {
             CatalogFamilies.rows, BackupLease.key,
             BackupLease(holder: self.holder, expires: expires).row)
         return .backupLeaseSet
-    }
-}
-
-extension BackupLease: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.holder)
-        writer.write(self.expires)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.holder = try reader.read()
-        self.expires = try reader.readTimestamp()
-    }
-}
-
-extension SetBackupLease: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.action.rawValue)
-        writer.write(self.holder)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let action = Action(rawValue: try reader.read()) else {
-            throw .invalid(field: "lease action", offset: at)
-        }
-        self.init(action, holder: try reader.read())
     }
 }

@@ -3,15 +3,10 @@ import Primitives
 import Wire
 
 /// Returns a bucket's row.
-package struct BucketQuery: Query {
-    package static let rules = QueryRules(
-        tag: 3, answerTag: 6, mayAnswerFromMemory: true)
+@Wire package struct BucketQuery: Query {
+    package static let rules = QueryRules(tag: 3, mayAnswerFromMemory: true)
 
-    package let name: BucketName
-
-    package init(_ name: BucketName) {
-        self.name = name
-    }
+    @Label("_") package let name: BucketName
 
     package var slot: Slot? { self.name.slot }
 
@@ -23,15 +18,5 @@ package struct BucketQuery: Query {
 
     package static func withoutSecrets(_ answer: Bucket) -> Bucket {
         answer.withoutKey
-    }
-}
-
-extension BucketQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try BucketName(from: &reader))
     }
 }

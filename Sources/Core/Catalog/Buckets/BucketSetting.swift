@@ -3,10 +3,10 @@ import Primitives
 import Wire
 
 /// A bucket setting stored in its own row, because every request reads the bucket's row, which must
-/// stay small. Older settings (CORS, versioning) remain in the bucket's row.
+/// stay small. CORS rules and versioning are in the bucket's row.
 ///
 /// No API exposes policies or Object Lock yet. Their raw values are reserved, and never change.
-package enum BucketSetting: UInt8, CaseIterable, Sendable {
+package enum BucketSetting: UInt8, CaseIterable, WireMessage {
     /// The access policy (Amazon S3, "Bucket policies").
     case policy = 1
     /// Amazon S3, "Using cost allocation S3 bucket tags".
@@ -33,37 +33,8 @@ enum BucketSettingRows: SlotRowKind {
 }
 
 /// The value of a setting's row.
-struct BucketSettingValue: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    let bytes: [UInt8]
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
-
-    func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.writeBytes(self.bytes)
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.bytes = try reader.readBucketSetting()
-    }
-}
-
-extension BucketSetting {
-    init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let setting = Self(rawValue: try reader.read()) else {
-            throw .invalid(field: "bucket setting", offset: at)
-        }
-        self = setting
-    }
-}
-
-extension ByteReader {
-    mutating func readBucketSetting() throws(FormatError) -> [UInt8] {
-        Array(try self.readBytes(field: "bucket setting", limit: CatalogLimits.bucketSettingBytes))
-    }
+@Wire struct BucketSettingValue: WireMessage {
+    @Label("_") @Limit(CatalogLimits.bucketSettingBytes) let bytes: [UInt8]
 }
 
 extension CatalogKeys {

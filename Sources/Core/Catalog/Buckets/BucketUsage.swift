@@ -7,13 +7,11 @@ import Wire
 /// The quota belongs to the owner's drive, which may be in another group. Commands therefore check
 /// `limitBytes`, while the leader periodically charges the bucket to the drive (`ChargeBucket`) and
 /// renews the limit (`SetBucketLimit`). The row outlives its bucket until the charge is removed.
-package struct BucketUsage: Equatable, Sendable {
+@Wire package struct BucketUsage: WireMessage, Equatable {
     package let bucket: BucketName
     package let owner: OwnerID
-    /// Whether `balance` includes what the bucket held before this row existed.
-    package internal(set) var isCounted = false
     package internal(set) var isDeleted = false
-    /// Bytes added minus bytes removed since the row was created.
+    /// Bytes added minus bytes removed.
     var balance: Int64 = 0
     /// The bucket's maximum size. It is `UInt64.max` without a quota, and `nil` if the owner has no
     /// drive to charge.
@@ -31,32 +29,6 @@ enum BucketUsageRows: SlotRowKind {
         CatalogKeys.key(.bucketUsage) {
             $0.write(bucketPrefix: bucket)
             $0.writeRaw(owner.text.utf8)
-        }
-    }
-}
-
-extension BucketUsage: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.bucket)
-        writer.write(self.owner)
-        writer.write(self.isCounted)
-        writer.write(self.isDeleted)
-        writer.write(self.balance)
-        writer.writeOptional(self.limitBytes) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.bucket = try BucketName(from: &reader)
-        self.owner = try OwnerID(from: &reader)
-        self.isCounted = try reader.readBool()
-        self.isDeleted = try reader.readBool()
-        self.balance = try reader.read()
-        self.limitBytes = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.read()
         }
     }
 }

@@ -27,8 +27,7 @@ extension CatalogView {
 
     // MARK: Quota
 
-    /// Returns a bucket's usage. If an earlier release created the bucket, it may not be counted
-    /// yet.
+    /// Returns a bucket's usage.
     package func usage(
         of bucket: BucketName, ownedBy owner: OwnerID
     ) throws(StoreError) -> BucketUsage {
@@ -62,12 +61,5 @@ extension CatalogView {
         return try self.queuedRows(of: section, through: time).map { (row) throws(StoreError) in
             try Self.parse(row.key, with: CatalogKeys.drive(ofRow:))
         }
-    }
-
-    package func isQueuedForExpiry(_ bucket: BucketName) throws(StoreError) -> Bool {
-        let row = SlotRowName(
-            section: SlotSection(of: VersionExpiryRows.self),
-            key: CatalogKeys.versionExpiry(of: bucket))
-        return try self.value(of: row) != nil
     }
 }

@@ -3,20 +3,14 @@ import Primitives
 import Wire
 
 /// Counts a bucket's size against the quota of its owner's drive. See `BucketUsage`.
-package struct ChargeBucket: Command {
+@Wire package struct ChargeBucket: Command {
     package static let rules = CommandRules(
         tag: 236, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
 
-    package let bucket: BucketName
-    package let owner: UserName
+    @Label("_") package let bucket: BucketName
     /// Replaces the bucket's previous charge.
     package let sizeBytes: UInt64
-
-    package init(_ bucket: BucketName, sizeBytes: UInt64, to owner: UserName) {
-        self.bucket = bucket
-        self.owner = owner
-        self.sizeBytes = sizeBytes
-    }
+    @Label("to") package let owner: UserName
 
     package enum Outcome: UInt8, CommandOutcome {
         case bucketCharged = 236
@@ -43,18 +37,18 @@ package struct ChargeBucket: Command {
 }
 
 /// The sizes of the non-empty buckets of a drive's owner. `Drive.reservedBytes` includes their sum.
-package struct BucketCharges: Equatable, Sendable {
+@Wire package struct BucketCharges: WireMessage, Equatable {
     /// The maximum number of non-empty buckets of an owner with a quota.
     fileprivate static let maxBuckets = 1_000
     /// Keeps the sum from overflowing.
     fileprivate static let maxChargeBytes: UInt64 = 1 << 52
 
-    fileprivate struct Entry: Equatable, Sendable {
+    @Wire fileprivate struct Entry: WireMessage, Equatable {
         let bucket: BucketName
         let sizeBytes: UInt64
     }
 
-    fileprivate var entries: [Entry] = []
+    @Limit(Self.maxBuckets) fileprivate var entries: [Entry] = []
 
     init() {}
 
@@ -82,39 +76,5 @@ enum BucketChargeRows: SlotRowKind {
 
     static func key(of drive: BucketName) -> [UInt8] {
         CatalogKeys.key(.bucketCharges) { $0.write(bucketPrefix: drive) }
-    }
-}
-
-extension BucketCharges: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.writeArray(self.entries) {
-            $0.write($1.bucket)
-            $0.write($1.sizeBytes)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.entries = try reader.readArray(field: "buckets", limit: Self.maxBuckets) {
-            (reader) throws(FormatError) in
-            Entry(bucket: try BucketName(from: &reader), sizeBytes: try reader.read())
-        }
-    }
-}
-
-extension ChargeBucket: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.owner)
-        writer.write(self.sizeBytes)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.bucket = try BucketName(from: &reader)
-        self.owner = try UserName(from: &reader)
-        self.sizeBytes = try reader.read()
     }
 }

@@ -4,11 +4,10 @@ import Wire
 
 /// Deletes an empty bucket. It also aborts open uploads, whose parts can't be decrypted without the
 /// bucket's key.
-package struct DeleteBucket: Command {
+@Wire package struct DeleteBucket: Command {
     package static let rules = CommandRules(tag: 5, scope: .dataGroups, proposer: .edge)
 
-    package let name: BucketName
-    package init(_ name: BucketName) { self.name = name }
+    @Label("_") package let name: BucketName
 
     package enum Outcome: UInt8, CommandOutcome {
         case bucketDeleted = 19
@@ -31,7 +30,7 @@ package struct DeleteBucket: Command {
         if usage.limitBytes == nil {
             entry.quotas.deleteUsage(of: self.name, ownedBy: bucket.owner)
         } else {
-            (usage.balance, usage.isCounted, usage.isDeleted) = (0, true, true)
+            (usage.balance, usage.isDeleted) = (0, true)
             entry.quotas.set(usage)
         }
         entry.setBucket(self.name, nil)
@@ -45,13 +44,5 @@ package struct DeleteBucket: Command {
         let rows = CatalogFamilies.rows
         let settings = entry.view.scan(rows, KeyRange(prefix: CatalogKeys.settings(of: self.name)))
         while let row = try settings.next() { entry.delete(rows, row.key) }
-    }
-}
-
-extension DeleteBucket: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.name) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try BucketName(from: &reader))
     }
 }

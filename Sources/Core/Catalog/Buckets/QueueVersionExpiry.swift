@@ -3,17 +3,12 @@ import Primitives
 import Wire
 
 /// Schedules the leader's next scan of a bucket for expired versions.
-package struct QueueVersionExpiry: Command {
+@Wire package struct QueueVersionExpiry: Command {
     package static let rules = CommandRules(
         tag: 118, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let bucket: BucketName
     package let pauseSeconds: UInt32
-
-    package init(bucket: BucketName, pauseSeconds: UInt32) {
-        self.bucket = bucket
-        self.pauseSeconds = pauseSeconds
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case expiryQueued = 118
@@ -35,11 +30,14 @@ enum VersionExpiryRows: SlotRowKind {
     static let isIndexed = true
     static let isExpiredByDuty = true
 
+    @Wire struct Scan: WireMessage {
+        let queued: Timestamp
+        let due: Timestamp
+    }
+
     static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        var reader = ByteReader(value)
-        let (queued, due) = (try reader.readTimestamp(), try reader.readTimestamp())
-        try reader.finish()
-        return Lifespan(start: due, end: due, stamp: queued)
+        let scan = try Scan(decoding: value)
+        return Lifespan(start: scan.due, end: scan.due, stamp: scan.queued)
     }
 
     /// Makes the scan due now.
@@ -53,24 +51,9 @@ extension OpenEntry {
     func queueExpiry(of bucket: BucketName, after pause: Duration) throws(StoreError) {
         var value: [UInt8]?
         if try self.bucket(bucket)?.versionLifetime != nil {
-            var writer = ByteWriter()
-            writer.write(self.now)
-            writer.write(self.now + pause)
-            value = writer.bytes
+            value = VersionExpiryRows.Scan(queued: self.now, due: self.now + pause).encoded
         }
         let key = CatalogKeys.versionExpiry(of: bucket)
         try self.slotRows.set(VersionExpiryRows.self, key, to: value)
-    }
-}
-
-extension QueueVersionExpiry: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.pauseSeconds)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let bucket = try BucketName(from: &reader)
-        self.init(bucket: bucket, pauseSeconds: try reader.read())
     }
 }

@@ -3,19 +3,13 @@ import Primitives
 import Wire
 
 /// Sets or removes a bucket setting.
-package struct SetBucketSetting: Command {
+@Wire package struct SetBucketSetting: Command {
     package static let rules = CommandRules(tag: 116, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     package let setting: BucketSetting
     /// The new value of at most `CatalogLimits.bucketSettingBytes`, or `nil` to remove the setting.
-    package let value: [UInt8]?
-
-    package init(bucket: BucketName, setting: BucketSetting, value: [UInt8]?) {
-        self.bucket = bucket
-        self.setting = setting
-        self.value = value
-    }
+    @Limit(CatalogLimits.bucketSettingBytes) package let value: [UInt8]?
 
     package enum Outcome: UInt8, CommandOutcome {
         case bucketSettingSet = 117
@@ -34,21 +28,5 @@ package struct SetBucketSetting: Command {
             entry.delete(CatalogFamilies.rows, key)
         }
         return .bucketSettingSet
-    }
-}
-
-extension SetBucketSetting: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.setting.rawValue)
-        writer.writeOptional(self.value) { $0.writeBytes($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            bucket: try BucketName(from: &reader), setting: try BucketSetting(from: &reader),
-            value: try reader.readOptional { (reader) throws(FormatError) in
-                try reader.readBucketSetting()
-            })
     }
 }

@@ -3,17 +3,12 @@ import Primitives
 import Wire
 
 /// Replaces the CORS rules of a bucket. The first rule that matches a request applies.
-package struct SetCrossOrigin: Command {
+@Wire package struct SetCrossOrigin: Command {
     package static let rules = CommandRules(tag: 112, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     /// The new rules. An empty list denies all cross-origin access.
-    package let rules: [CrossOriginRule]
-
-    package init(bucket: BucketName, rules: [CrossOriginRule]) {
-        self.bucket = bucket
-        self.rules = rules
-    }
+    @Limit(CatalogLimits.crossOriginRules) package let rules: [CrossOriginRule]
 
     package enum Outcome: UInt8, CommandOutcome {
         case crossOriginSet = 112
@@ -29,16 +24,6 @@ package struct SetCrossOrigin: Command {
         entry.invalidateAccess(to: self.bucket)
         return .crossOriginSet
     }
-}
 
-extension SetCrossOrigin: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.writeMessages(self.rules)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            bucket: try BucketName(from: &reader), rules: try reader.readCrossOriginRules())
-    }
+    private var isWellFormed: Bool { CrossOriginRule.areWithinLimits(self.rules) }
 }

@@ -3,8 +3,8 @@ import Primitives
 import Wire
 
 /// Sets how long a bucket keeps noncurrent versions, and queues it for the leader's periodic expiry
-/// scan. It supersedes `SetVersionLifetime`.
-package struct SetVersionExpiry: Command {
+/// scan.
+@Wire package struct SetVersionExpiry: Command {
     package static let rules = CommandRules(
         tag: 117, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
@@ -12,15 +12,12 @@ package struct SetVersionExpiry: Command {
     /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.
     package let lifetime: Duration?
 
-    package init(bucket: BucketName, lifetime: Duration?) {
-        self.bucket = bucket
-        self.lifetime = lifetime
-    }
-
     package enum Outcome: UInt8, CommandOutcome {
         case versioningSet = 113
         case noSuchBucket = 21
     }
+
+    private var isWellFormed: Bool { (self.lifetime ?? .zero) <= .seconds(UInt32.max) }
 
     package var slot: Slot? { self.bucket.slot }
 
@@ -29,16 +26,5 @@ package struct SetVersionExpiry: Command {
         entry.setBucket(self.bucket, bucket.with(versionLifetime: self.lifetime))
         try entry.queueExpiry(of: self.bucket, after: .zero)
         return .versioningSet
-    }
-}
-
-extension SetVersionExpiry: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(versionLifetime: self.lifetime)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(bucket: try BucketName(from: &reader), lifetime: try reader.readVersionLifetime())
     }
 }

@@ -3,16 +3,11 @@ import Primitives
 import Wire
 
 /// Enables or suspends versioning for a bucket.
-package struct SetVersioning: Command {
+@Wire package struct SetVersioning: Command {
     package static let rules = CommandRules(tag: 113, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     package let versioning: Versioning
-
-    package init(bucket: BucketName, versioning: Versioning) {
-        self.bucket = bucket
-        self.versioning = versioning
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case versioningSet = 113
@@ -28,16 +23,5 @@ package struct SetVersioning: Command {
         guard self.versioning != .never else { return .malformed }
         entry.setBucket(self.bucket, bucket.with(self.versioning))
         return .versioningSet
-    }
-}
-
-extension SetVersioning: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.versioning)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(bucket: try BucketName(from: &reader), versioning: try Versioning(from: &reader))
     }
 }

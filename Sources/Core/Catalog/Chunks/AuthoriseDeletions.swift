@@ -4,20 +4,16 @@ import Wire
 
 /// Instructs nodes to delete marked chunks whose grace period has elapsed, unless a
 /// `BackupLease` is valid.
-package struct AuthoriseDeletions: Command {
+@Wire package struct AuthoriseDeletions: Command {
     package static let rules = CommandRules(
         tag: 129, scope: .dataGroups, proposer: .leader, isIdempotent: true)
+    private static let maxGrace: Duration = .seconds(1_000 * 86_400)
 
     /// The log time that must have elapsed since a chunk's last reference was removed.
     package let grace: Duration
     /// At most `CatalogLimits.chunksPerSweep` chunks with their homes, which may hold copies that
     /// the row doesn't list.
-    package let chunks: [PlacedChunk]
-
-    package init(grace: Duration, chunks: [PlacedChunk]) {
-        self.grace = grace
-        self.chunks = chunks
-    }
+    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [PlacedChunk]
 
     package typealias Outcome = ChunkOutcome
 
@@ -45,26 +41,6 @@ package struct AuthoriseDeletions: Command {
                 }
             })
     }
-}
 
-extension AuthoriseDeletions: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Timestamp(milliseconds: 0) + self.grace)
-        writer.writeMessages(self.chunks)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let milliseconds = try reader.read(Int64.self)
-        guard (0...Self.maxGraceMilliseconds).contains(milliseconds) else {
-            throw .invalid(field: "grace", offset: at)
-        }
-        self.init(
-            grace: .milliseconds(milliseconds),
-            chunks: try reader.readMessages(
-                field: "chunks", limit: CatalogLimits.chunksPerSweep))
-    }
-
-    /// 1,000 days.
-    private static let maxGraceMilliseconds: Int64 = 86_400_000_000
+    private var isWellFormed: Bool { self.grace <= Self.maxGrace }
 }

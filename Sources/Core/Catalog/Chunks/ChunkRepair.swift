@@ -31,19 +31,17 @@ import Wire
 ///   restores the chunk.
 /// - *A node is removed, or unreachable for a long time.* It stops being a holder. If it returns,
 ///   its copies are strays, which its store reports to the groups.
-package struct ChunkRepair: Equatable, Sendable {
+@Wire package struct ChunkRepair: WireMessage, Equatable {
     /// The log time since which the chunk has needed repair.
     package var since: Timestamp
     /// The nodes that must create or verify a copy, in ascending order.
-    package var pendingCopies: [NodeID] = []
+    @Limit(CatalogLimits.nodesPerChunk) package var pendingCopies: [NodeID] = []
     /// The nodes that must delete their copy and haven't confirmed it yet, in ascending order.
-    package var pendingDeletions: [NodeID] = []
+    @Limit(CatalogLimits.nodesPerChunk) package var pendingDeletions: [NodeID] = []
     /// The log index at which a node was last instructed to create, verify or delete a copy.
     package var instructedAt: LogIndex = .zero
     /// Whether the leader must check the chunk against the layout.
     package var isUnplaced = false
-
-    package init(since: Timestamp) { self.since = since }
 
     var isComplete: Bool {
         self.pendingCopies.isEmpty && self.pendingDeletions.isEmpty && !self.isUnplaced
@@ -103,48 +101,7 @@ extension ChunkRow {
 }
 
 /// A chunk and its homes according to the proposer's layout.
-package struct PlacedChunk: Equatable, Sendable {
+@Wire package struct PlacedChunk: WireMessage, Equatable {
     package let key: ChunkKey
-    /// Between 1 and `CatalogLimits.homesPerChunk` nodes.
-    package let homes: [NodeID]
-
-    package init(key: ChunkKey, homes: [NodeID]) {
-        self.key = key
-        self.homes = homes
-    }
-}
-
-extension ChunkRepair: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.since)
-        writer.writeNodes(self.pendingCopies)
-        writer.writeNodes(self.pendingDeletions)
-        writer.write(self.instructedAt.rawValue)
-        writer.write(self.isUnplaced)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(since: try reader.readTimestamp())
-        self.pendingCopies = try reader.readNodes(
-            field: "pending copies", limit: CatalogLimits.nodesPerChunk)
-        self.pendingDeletions = try reader.readNodes(
-            field: "pending deletions", limit: CatalogLimits.nodesPerChunk)
-        self.instructedAt = LogIndex(try reader.read())
-        self.isUnplaced = try reader.readBool(field: "unplaced")
-    }
-}
-
-extension PlacedChunk: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.key)
-        writer.writeNodes(self.homes)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let key = try ChunkKey(from: &reader)
-        let at = reader.offset
-        let homes = try reader.readNodes(field: "homes", limit: CatalogLimits.homesPerChunk)
-        guard !homes.isEmpty else { throw .invalid(field: "homes", offset: at) }
-        self.init(key: key, homes: homes)
-    }
+    @Limit(1...CatalogLimits.homesPerChunk) package let homes: [NodeID]
 }

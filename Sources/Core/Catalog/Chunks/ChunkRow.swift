@@ -3,51 +3,32 @@ import Wire
 
 /// Identifies a chunk in commands, queries and stores. Each chunk belongs to one bucket and thus to
 /// one slot, whose owner counts its references.
-package struct ChunkKey: Hashable, Comparable, Sendable, CustomStringConvertible {
+@Wire package struct ChunkKey: WireMessage, Hashable, Comparable, CustomStringConvertible {
     package let slot: Slot
     package let name: ChunkName
-
-    package init(slot: Slot, name: ChunkName) {
-        self.slot = slot
-        self.name = name
-    }
 
     package static func < (a: Self, b: Self) -> Bool { (a.slot, a.name) < (b.slot, b.name) }
     package var description: String { "\(self.slot)/\(self.name)" }
 }
 
 /// A chunk's metadata.
-package struct ChunkRow: Equatable, Sendable {
+@Wire package struct ChunkRow: WireMessage, Equatable {
     package var lifecycle: ChunkLifecycle
     /// The stored size in bytes, or 0 if no manifest ever referenced the chunk.
     package var sealedLength: UInt32
     /// See `ChunkReference.checksum`.
-    package var checksum: UInt32
+    package var checksum: UInt32 = 0
     /// The nodes with a verified copy, in ascending order. For a marked chunk, this includes stores
     /// that merely reported one.
-    package var holders: [NodeID]
+    @Limit(CatalogLimits.nodesPerChunk) package var holders: [NodeID]
     /// The outstanding repair, or `nil` if none is known to be needed.
     package var repair: ChunkRepair?
     /// The log index at which the reference count was last corrected, or zero if it never was.
     /// Corrections from audits of earlier states are refused.
-    package var corrected: LogIndex
+    package var corrected: LogIndex = .zero
     /// The fingerprint of the plaintext, if the client supplied its hash. It is cleared when the
     /// chunk is marked for deletion.
     package var fingerprint: ChunkFingerprint?
-
-    package init(
-        lifecycle: ChunkLifecycle, sealedLength: UInt32, checksum: UInt32 = 0, holders: [NodeID],
-        repair: ChunkRepair? = nil,
-        corrected: LogIndex = .zero, fingerprint: ChunkFingerprint? = nil
-    ) {
-        self.lifecycle = lifecycle
-        self.sealedLength = sealedLength
-        self.checksum = checksum
-        self.holders = holders
-        self.repair = repair
-        self.corrected = corrected
-        self.fingerprint = fingerprint
-    }
 
     /// The reference count. A manifest that lists the chunk twice counts twice.
     package var references: UInt64 {
@@ -101,122 +82,26 @@ package struct ChunkRow: Equatable, Sendable {
 ///   exists, since it outlasts any upload. After days there is no row, and the commit is refused
 ///   because its chunks are too old (`CatalogLimits.newChunkLifetime`). This is the only decision
 ///   that depends on a clock, namely the edge's.
-package enum ChunkLifecycle: Equatable, Sendable {
+@Wire package enum ChunkLifecycle: WireMessage, Equatable {
     /// Manifests reference the chunk this many times. Ends when the last reference is removed.
-    case referenced(UInt64)
+    @Tag(1) case referenced(UInt64)
     /// No manifest references the chunk. Ends when it is referenced again or marked for deletion.
-    case unreferenced(Unreferenced)
+    @Tag(2) case unreferenced(Unreferenced)
     /// No command may reference the chunk. Ends when its deletion is authorised, or when an audit
     /// finds a reference after all.
-    case markedForDeletion(Unreferenced)
+    @Tag(3) case markedForDeletion(Unreferenced)
     /// These nodes, in ascending order, must delete the chunk and haven't confirmed it yet. The
     /// list is never empty. Ends with the last confirmation.
-    case authorised([NodeID])
+    @Tag(4) @Limit(CatalogLimits.holdersPerChunk) case authorised([NodeID])
     /// No copy is known. The row remains as a tombstone for `CatalogLimits.tombstoneLifetime`, so
     /// that a late command can't reference the chunk. Ends then, or when a store reports another
     /// copy.
-    case deleted(at: Timestamp)
+    @Tag(5) case deleted(at: Timestamp)
 
     /// When a chunk became unreferenced.
-    package struct Unreferenced: Equatable, Sendable {
+    @Wire package struct Unreferenced: WireMessage, Equatable {
         /// The log index at which the last reference was removed, or at which an orphan was marked.
         package let index: LogIndex
         package let time: Timestamp
-        package init(index: LogIndex, time: Timestamp) {
-            self.index = index
-            self.time = time
-        }
-    }
-}
-
-extension ChunkKey: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.slot.rawValue)
-        writer.write(self.name)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(slot: Slot(rawValue: try reader.read()), name: try ChunkName(from: &reader))
-    }
-}
-
-extension ChunkRow: WireMessage {
-    private static let formatVersion: UInt8 = 2
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.lifecycle)
-        writer.write(self.sealedLength)
-        writer.write(self.checksum)
-        writer.writeNodes(self.holders)
-        writer.writeOptionalMessage(self.repair)
-        writer.write(self.corrected.rawValue)
-        writer.writeOptionalMessage(self.fingerprint)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.init(
-            lifecycle: try ChunkLifecycle(from: &reader), sealedLength: try reader.read(),
-            checksum: try reader.read(),
-            holders: try reader.readNodes(field: "holders", limit: CatalogLimits.nodesPerChunk),
-            repair: try reader.readOptionalMessage(),
-            corrected: LogIndex(try reader.read()), fingerprint: try reader.readOptionalMessage())
-    }
-}
-
-/// The state is encoded as a tag followed by its fields. Tags never change.
-extension ChunkLifecycle: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .referenced(let count): writer.write(tag: 1) { $0.write(count) }
-        case .unreferenced(let since): writer.write(tag: 2) { $0.write(since) }
-        case .markedForDeletion(let since): writer.write(tag: 3) { $0.write(since) }
-        case .authorised(let holders): writer.write(tag: 4) { $0.writeNodes(holders) }
-        case .deleted(let time): writer.write(tag: 5) { $0.write(time) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        switch try reader.read(UInt8.self) {
-        case 1: self = .referenced(try reader.read())
-        case 2: self = .unreferenced(try Unreferenced(from: &reader))
-        case 3: self = .markedForDeletion(try Unreferenced(from: &reader))
-        case 4:
-            self = .authorised(
-                try reader.readNodes(field: "holders", limit: CatalogLimits.holdersPerChunk))
-        case 5: self = .deleted(at: try reader.readTimestamp())
-        default: throw .invalid(field: "chunk lifecycle", offset: at)
-        }
-    }
-}
-
-extension ChunkLifecycle.Unreferenced: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.index.rawValue)
-        writer.write(self.time)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(index: LogIndex(try reader.read()), time: try reader.readTimestamp())
-    }
-}
-
-extension ByteWriter {
-    /// Writes a list of at most 255 nodes.
-    mutating func writeNodes(_ nodes: [NodeID]) {
-        self.write(UInt8(nodes.count))
-        for node in nodes { self.write(node.rawValue) }
-    }
-}
-
-extension ByteReader {
-    mutating func readNodes(field: String, limit: Int) throws(FormatError) -> [NodeID] {
-        let count = Int(try self.read(UInt8.self))
-        guard count <= limit else { throw .tooLarge(field: field, size: count, limit: limit) }
-        var nodes: [NodeID] = []
-        for _ in 0..<count { nodes.append(NodeID(try self.read(UInt32.self))) }
-        return nodes
     }
 }

@@ -1,7 +1,8 @@
 import Primitives
+import Wire
 
 /// A command's outcome for one chunk. Raw values never change.
-package enum ChunkVerdict: UInt8, Sendable {
+package enum ChunkVerdict: UInt8, WireMessage {
     /// The chunk is in the requested state.
     case done = 1
     /// A manifest references the chunk.
@@ -23,21 +24,4 @@ package enum ChunkVerdict: UInt8, Sendable {
     case outdated = 10
     /// A manifest references the chunk, but its deletion was already authorised. Data may be lost.
     case lost = 11
-}
-
-extension ByteReader {
-    mutating func readChunkKeys() throws(FormatError) -> [ChunkKey] {
-        try self.readMessages(field: "chunks", limit: CatalogLimits.chunksPerSweep)
-    }
-
-    mutating func readVerdicts() throws(FormatError) -> [ChunkVerdict] {
-        try self.readArray(field: "verdicts", limit: CatalogLimits.chunksPerSweep) {
-            (reader) throws(FormatError) in
-            let at = reader.offset
-            guard let verdict = ChunkVerdict(rawValue: try reader.read()) else {
-                throw .invalid(field: "verdict", offset: at)
-            }
-            return verdict
-        }
-    }
 }

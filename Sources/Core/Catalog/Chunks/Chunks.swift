@@ -1,6 +1,7 @@
 import OrderedStorage
 import Placement
 import Primitives
+import Wire
 
 /// Updates chunk rows, with their reference counts and index entries.
 struct Chunks {
@@ -197,25 +198,13 @@ struct Chunks {
 }
 
 /// The outcome of a command that handles each of its chunks separately.
-package enum ChunkOutcome: CommandOutcome {
+@Wire package enum ChunkOutcome: CommandOutcome {
     /// One verdict per chunk, in the command's order.
-    case chunks([ChunkVerdict])
+    @Tag(129) @Limit(CatalogLimits.chunksPerSweep) case chunks([ChunkVerdict])
 
     package var verdicts: [ChunkVerdict] {
         switch self {
         case .chunks(let verdicts): verdicts
         }
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .chunks(let verdicts):
-            writer.write(tag: 129) { $0.writeArray(verdicts) { $0.write($1.rawValue) } }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        guard try reader.read(UInt8.self) == 129 else { throw reader.unknownOutcome }
-        self = .chunks(try reader.readVerdicts())
     }
 }

@@ -3,21 +3,14 @@ import Primitives
 import Wire
 
 /// Reports that a store holds durable copies of these chunks and has read them back.
-package struct ConfirmCopies: Command {
+@Wire package struct ConfirmCopies: Command {
     package static let rules = CommandRules(
         tag: 136, scope: .dataGroups, proposer: nil, isIdempotent: true)
 
     package let node: NodeID
     /// The log index of the state from which the store read its instructions.
     package let asOf: LogIndex
-    /// At most `CatalogLimits.chunksPerSweep`.
-    package let chunks: [ChunkKey]
-
-    package init(node: NodeID, asOf: LogIndex, chunks: [ChunkKey]) {
-        self.node = node
-        self.asOf = asOf
-        self.chunks = chunks
-    }
+    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [ChunkKey]
 
     package typealias Outcome = ChunkOutcome
 
@@ -49,19 +42,5 @@ package struct ConfirmCopies: Command {
         ledger.copiesMade += 1
         ledger.bytesMade += UInt64(sealedLength)
         entry.setRepairLedger(ledger)
-    }
-}
-
-extension ConfirmCopies: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.node.rawValue)
-        writer.write(self.asOf.rawValue)
-        writer.writeMessages(self.chunks)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            node: NodeID(try reader.read()), asOf: LogIndex(try reader.read()),
-            chunks: try reader.readChunkKeys())
     }
 }

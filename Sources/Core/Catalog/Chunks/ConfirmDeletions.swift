@@ -3,18 +3,12 @@ import Primitives
 import Wire
 
 /// Reports that a store has durably deleted these chunks.
-package struct ConfirmDeletions: Command {
+@Wire package struct ConfirmDeletions: Command {
     package static let rules = CommandRules(
         tag: 130, scope: .dataGroups, proposer: nil, isIdempotent: true)
 
     package let node: NodeID
-    /// At most `CatalogLimits.chunksPerSweep`.
-    package let chunks: [ChunkKey]
-
-    package init(node: NodeID, chunks: [ChunkKey]) {
-        self.node = node
-        self.chunks = chunks
-    }
+    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [ChunkKey]
 
     package typealias Outcome = ChunkOutcome
 
@@ -36,17 +30,6 @@ package struct ConfirmDeletions: Command {
                 if row != before { try entry.chunks.setRow(of: key, to: row, from: before) }
                 return .done
             })
-    }
-}
-
-extension ConfirmDeletions: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.node.rawValue)
-        writer.writeMessages(self.chunks)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(node: NodeID(try reader.read()), chunks: try reader.readChunkKeys())
     }
 }
 

@@ -4,22 +4,16 @@ import Wire
 
 /// Applies the differences found by a reference audit. Additions commute, so commands applied since
 /// the audit don't matter. Repeating the command has no effect.
-package struct CorrectReferences: Command {
+@Wire package struct CorrectReferences: Command {
     package static let rules = CommandRules(
         tag: 133, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     /// The log index of the audited state.
     package let asOf: LogIndex
-    /// At most `CatalogLimits.chunksPerSweep`.
-    package let chunks: [Correction]
-
-    package init(asOf: LogIndex, chunks: [Correction]) {
-        self.asOf = asOf
-        self.chunks = chunks
-    }
+    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [Correction]
 
     /// An adjustment to one chunk's reference count.
-    package struct Correction: Equatable, Sendable {
+    @Wire package struct Correction: WireMessage, Equatable {
         package let key: ChunkKey
         /// The actual number of references minus the count in the chunk's row.
         package let delta: Int64
@@ -27,14 +21,7 @@ package struct CorrectReferences: Command {
         /// for deletion.
         package let sealedLength: UInt32
         /// The checksum in the manifests, which is used likewise.
-        package let checksum: UInt32
-
-        package init(key: ChunkKey, delta: Int64, sealedLength: UInt32, checksum: UInt32 = 0) {
-            self.key = key
-            self.delta = delta
-            self.sealedLength = sealedLength
-            self.checksum = checksum
-        }
+        package private(set) var checksum: UInt32 = 0
     }
 
     package typealias Outcome = ChunkOutcome
@@ -84,34 +71,5 @@ package struct CorrectReferences: Command {
         return ChunkRow(
             lifecycle: .referenced(0), sealedLength: chunk.sealedLength, checksum: chunk.checksum,
             holders: [], repair: repair)
-    }
-}
-
-extension CorrectReferences: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.asOf.rawValue)
-        writer.writeMessages(self.chunks)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            asOf: LogIndex(try reader.read()),
-            chunks: try reader.readMessages(
-                field: "chunks", limit: CatalogLimits.chunksPerSweep))
-    }
-}
-
-extension CorrectReferences.Correction: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.key)
-        writer.write(self.delta)
-        writer.write(self.sealedLength)
-        writer.write(self.checksum)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            key: try ChunkKey(from: &reader), delta: try reader.read(),
-            sealedLength: try reader.read(), checksum: try reader.read())
     }
 }

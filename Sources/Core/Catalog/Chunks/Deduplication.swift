@@ -18,31 +18,21 @@ package struct ChunkFingerprint: Hashable, Comparable, Sendable {
 }
 
 /// Describes which of a command's chunks are indexed for deduplication, and which are reused.
-package struct Deduplication: Equatable, Sendable {
+@Wire package struct Deduplication: WireMessage, Equatable {
     /// A new chunk that later uploads can find by its fingerprint.
-    package struct Entry: Equatable, Sendable {
+    @Wire package struct Entry: WireMessage, Equatable {
         /// The chunk's position in the command's list of chunks.
         package let position: UInt16
         package let fingerprint: ChunkFingerprint
-
-        package init(position: UInt16, fingerprint: ChunkFingerprint) {
-            self.position = position
-            self.fingerprint = fingerprint
-        }
     }
 
     /// The chunks to index, in ascending order of position.
-    package var entries: [Entry]
+    @Limit(CatalogLimits.chunksPerRow) package var entries: [Entry] = []
     /// The positions of reused chunks, in ascending order. If one is no longer live when the
     /// command is applied, the command is refused with `.chunkMarkedForDeletion`.
-    package var shared: [UInt16]
+    @Limit(CatalogLimits.chunksPerRow) package var shared: [UInt16] = []
 
     package static let none = Deduplication()
-
-    package init(entries: [Entry] = [], shared: [UInt16] = []) {
-        self.entries = entries
-        self.shared = shared
-    }
 
     /// Returns whether all positions are distinct, ascending and below `count`.
     func fits(chunkCount count: Int) -> Bool {
@@ -62,27 +52,5 @@ extension ChunkFingerprint: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.bytes = Array(try reader.readRaw(Self.sizeBytes))
-    }
-}
-
-extension Deduplication: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeArray(self.entries) {
-            $0.write($1.position)
-            $0.write($1.fingerprint)
-        }
-        writer.writeArray(self.shared) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let entries = try reader.readArray(
-            field: "fingerprints", limit: CatalogLimits.chunksPerRow
-        ) { (reader) throws(FormatError) in
-            Entry(position: try reader.read(), fingerprint: try ChunkFingerprint(from: &reader))
-        }
-        let shared = try reader.readArray(
-            field: "shared chunks", limit: CatalogLimits.chunksPerRow
-        ) { (reader) throws(FormatError) in try reader.read(UInt16.self) }
-        self.init(entries: entries, shared: shared)
     }
 }

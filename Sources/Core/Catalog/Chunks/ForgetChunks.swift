@@ -3,13 +3,11 @@ import Primitives
 import Wire
 
 /// Purges the tombstones of chunks deleted at least `CatalogLimits.tombstoneLifetime` ago.
-package struct ForgetChunks: Command {
+@Wire package struct ForgetChunks: Command {
     package static let rules = CommandRules(
         tag: 131, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    /// At most `CatalogLimits.chunksPerSweep`.
-    package let chunks: [ChunkKey]
-    package init(_ chunks: [ChunkKey]) { self.chunks = chunks }
+    @Label("_") @Limit(CatalogLimits.chunksPerSweep) package let chunks: [ChunkKey]
 
     package typealias Outcome = ChunkOutcome
 
@@ -24,13 +22,5 @@ package struct ForgetChunks: Command {
                 try entry.chunks.setRow(of: key, to: nil, from: row)
                 return .done
             })
-    }
-}
-
-extension ForgetChunks: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeMessages(self.chunks) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try reader.readChunkKeys())
     }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Marks unreferenced chunks for deletion, after which no command may reference them.
-package struct MarkChunksForDeletion: Command {
+@Wire package struct MarkChunksForDeletion: Command {
     package static let rules = CommandRules(
         tag: 128, scope: .dataGroups, proposer: nil, isIdempotent: true)
 
@@ -12,14 +12,8 @@ package struct MarkChunksForDeletion: Command {
     /// A stray copy is one that no row lists. It comes from an upload that was never committed, or
     /// from a write that arrived after a deletion or repair. The store is later instructed to
     /// delete it, or to verify it if it is the chunk's only copy.
-    package let holder: NodeID?
-    /// At most `CatalogLimits.chunksPerSweep`.
-    package let chunks: [ChunkKey]
-
-    package init(holder: NodeID? = nil, chunks: [ChunkKey]) {
-        self.holder = holder
-        self.chunks = chunks
-    }
+    package private(set) var holder: NodeID?
+    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [ChunkKey]
 
     package typealias Outcome = ChunkOutcome
 
@@ -109,19 +103,5 @@ package struct MarkChunksForDeletion: Command {
             try entry.chunks.setRow(of: key, to: row, from: before)
         }
         return .done
-    }
-}
-
-extension MarkChunksForDeletion: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeOptional(self.holder) { $0.write($1.rawValue) }
-        writer.writeMessages(self.chunks)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let holder = try reader.readOptional { (reader) throws(FormatError) in
-            NodeID(try reader.read())
-        }
-        self.init(holder: holder, chunks: try reader.readChunkKeys())
     }
 }

@@ -6,7 +6,7 @@ import Wire
 ///
 /// The ledger is a single row, updated by every entry that changes a count. During a slot move,
 /// both groups count the slot's rows.
-package struct RepairLedger: Equatable, Sendable {
+@Wire package struct RepairLedger: WireMessage, Equatable {
     /// The layout against which the group checks its chunks, or `.none` before the first.
     package var layout: LayoutVersion = .none
     /// The earliest log index at which a required scan of all chunks may begin, or `nil` once it is
@@ -17,8 +17,6 @@ package struct RepairLedger: Equatable, Sendable {
     package var copiesMade: UInt64 = 0
     package var bytesMade: UInt64 = 0
 
-    package init() {}
-
     /// Returns whether no copies are pending under this layout. Ignores chunks without a verified
     /// copy and chunks that the leader has yet to check.
     package func isSettled(by layout: LayoutVersion) -> Bool {
@@ -27,7 +25,7 @@ package struct RepairLedger: Equatable, Sendable {
 }
 
 /// The outstanding repairs of a set of chunks.
-package struct RepairCount: Equatable, Sendable {
+@Wire package struct RepairCount: WireMessage, Equatable {
     /// The number of chunks that the leader must check against the layout.
     package var chunksUnplaced: UInt64 = 0
     /// The number of pending copies of chunks that have at least one verified copy.
@@ -66,48 +64,5 @@ package struct RepairCount: Equatable, Sendable {
         self.bytesPending = combined(self.bytesPending, other.bytesPending)
         self.chunksWithOneCopy = combined(self.chunksWithOneCopy, other.chunksWithOneCopy)
         self.chunksWithoutCopy = combined(self.chunksWithoutCopy, other.chunksWithoutCopy)
-    }
-}
-
-extension RepairLedger: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.layout.rawValue)
-        writer.writeOptional(self.scanNeededFrom) { $0.write($1.rawValue) }
-        writer.write(self.count)
-        writer.write(self.copiesMade)
-        writer.write(self.bytesMade)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.init()
-        self.layout = LayoutVersion(try reader.read())
-        self.scanNeededFrom = try reader.readOptional { (reader) throws(FormatError) in
-            LogIndex(try reader.read())
-        }
-        self.count = try RepairCount(from: &reader)
-        self.copiesMade = try reader.read()
-        self.bytesMade = try reader.read()
-    }
-}
-
-extension RepairCount: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.chunksUnplaced)
-        writer.write(self.copiesPending)
-        writer.write(self.bytesPending)
-        writer.write(self.chunksWithOneCopy)
-        writer.write(self.chunksWithoutCopy)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.chunksUnplaced = try reader.read()
-        self.copiesPending = try reader.read()
-        self.bytesPending = try reader.read()
-        self.chunksWithOneCopy = try reader.read()
-        self.chunksWithoutCopy = try reader.read()
     }
 }

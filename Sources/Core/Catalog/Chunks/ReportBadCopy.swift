@@ -4,17 +4,12 @@ import Wire
 
 /// Reports that a node's copy of a chunk is missing or corrupt. The node must verify its copy, and
 /// replace it if necessary.
-package struct ReportBadCopy: Command {
+@Wire package struct ReportBadCopy: Command {
     package static let rules = CommandRules(
         tag: 132, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)
 
     package let chunk: ChunkKey
     package let node: NodeID
-
-    package init(chunk: ChunkKey, node: NodeID) {
-        self.chunk = chunk
-        self.node = node
-    }
 
     package typealias Outcome = ChunkOutcome
 
@@ -30,16 +25,5 @@ package struct ReportBadCopy: Command {
                 try entry.chunks.requestVerification(of: key, from: self.node, before)
                 return .done
             })
-    }
-}
-
-extension ReportBadCopy: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.chunk)
-        writer.write(self.node.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(chunk: try ChunkKey(from: &reader), node: NodeID(try reader.read()))
     }
 }

@@ -19,7 +19,7 @@ struct AtomicSave {
     private static let backupSuffixes = ["~", ".tmp", "___jb_old___"].map { Array($0.utf8) }
 
     /// A file that has a backup name while a save is in progress.
-    struct Backup: Equatable, Sendable {
+    @Wire struct Backup: WireMessage, Equatable {
         let item: ItemNumber
         /// The original's previous name, or `nil` for the copy that `reclaim` created.
         let formerName: ItemName?
@@ -163,19 +163,5 @@ struct AtomicSave {
     private func forgetExpired() {
         let now = self.tree.entry.now
         self.tree.drive.backups.removeAll { $0.time + Self.window <= now || $0.time > now }
-    }
-}
-
-extension AtomicSave.Backup: WireMessage {
-    func encode(into writer: inout ByteWriter) {
-        writer.write(self.item.rawValue)
-        writer.writeOptionalMessage(self.formerName)
-        writer.write(self.time)
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            item: ItemNumber(rawValue: try reader.read()),
-            formerName: try reader.readOptionalMessage(), time: try reader.readTimestamp())
     }
 }

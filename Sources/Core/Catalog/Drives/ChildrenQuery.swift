@@ -3,16 +3,15 @@ import Primitives
 import Wire
 
 /// Returns one page of a folder's children, ordered by `ItemName.key`.
-package struct ChildrenQuery: Query {
-    package static let rules = QueryRules(tag: 65, answerTag: 65, mayAnswerFromMemory: false)
+@Wire package struct ChildrenQuery: Query {
+    package static let rules = QueryRules(tag: 65, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     package let folder: ItemPath
     /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
-    package let after: [UInt8]?
-    /// At most `CatalogLimits.itemPage`.
-    package let limit: Int
+    @Limit(CatalogLimits.itemKeyBytes.upperBound) package let after: [UInt8]?
+    @Limit(CatalogLimits.itemPage) package let limit: Int
     /// Whether to find out which children are shared. Only managers learn that.
     package var withSharing = false
 
@@ -74,23 +73,23 @@ package struct ChildrenQuery: Query {
 }
 
 /// A folder and one page of its children.
-package struct FolderPage: Equatable, Sendable {
+@Wire package struct FolderPage: WireMessage, Equatable {
     /// The requested item. If it is a file, there are no children.
     package let folder: LocatedItem
     /// Never empty if more follow, since no child is skipped.
     package fileprivate(set) var children = Page<Item, KeySuffix>()
     /// The children that have grants of their own. See `ChildrenQuery.withSharing`.
-    package fileprivate(set) var shared: [ItemNumber] = []
+    @Limit(CatalogLimits.itemPage) package fileprivate(set) var shared: [ItemNumber] = []
     /// The children that have links.
-    package fileprivate(set) var linked: [ItemNumber] = []
+    @Limit(CatalogLimits.itemPage) package fileprivate(set) var linked: [ItemNumber] = []
     /// The user's roles on those children where they exceed the role on the folder.
-    fileprivate var roles: [ItemNumber: DriveRole] = [:]
+    @Limit(CatalogLimits.itemPage) fileprivate var roles: [ItemNumber: DriveRole] = [:]
 
     /// Returns the user's effective role on one of `children`.
     package func role(on child: Item) -> DriveRole { self.roles[child.number] ?? self.folder.role }
 
     /// The locks that cover the folder, and those on `children`. Some may have expired.
-    fileprivate var locks: [Lock] = []
+    @Limit(CatalogLimits.locksPerDrive) fileprivate var locks: [Lock] = []
 
     /// Returns a function that gives the unexpired locks that cover the folder or one of
     /// `children`, from the top down. Of those on the folder and above, it gives only the nearest
@@ -104,64 +103,5 @@ package struct FolderPage: Equatable, Sendable {
         let inherited = covering.filter(\.terms.isDeep)
         let own = Dictionary(grouping: locks, by: \.item)
         return { children.contains($0.number) ? inherited + (own[$0.number] ?? []) : covering }
-    }
-}
-
-extension ChildrenQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.folder)
-        writer.writeOptional(self.after) { $0.writeBytes($1) }
-        writer.write(UInt32(self.limit))
-        writer.write(self.withSharing)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let folder = try ItemPath(from: &reader)
-        let after = try reader.readOptional { (reader) throws(FormatError) in
-            Array(
-                try reader.readBytes(
-                    field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound))
-        }
-        self.init(
-            of: folder, in: drive, for: subject, after: after,
-            limit: try reader.readPageLimit(CatalogLimits.itemPage))
-        self.withSharing = try reader.readBool()
-    }
-}
-
-extension FolderPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.folder)
-        writer.write(self.children)
-        for numbers in [self.shared, self.linked] {
-            writer.writeArray(numbers) { $0.write($1.rawValue) }
-        }
-        writer.writeMessages(self.locks)
-        writer.writeArray(self.roles.sorted { $0.key < $1.key }) {
-            $0.write($1.key.rawValue)
-            $0.write($1.value.rawValue)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(folder: try LocatedItem(from: &reader))
-        self.children = try Page(from: &reader)
-        func numbers() throws(FormatError) -> [ItemNumber] {
-            try reader.readArray(field: "shared items", limit: CatalogLimits.itemPage) {
-                (reader) throws(FormatError) in ItemNumber(rawValue: try reader.read())
-            }
-        }
-        self.shared = try numbers()
-        self.linked = try numbers()
-        self.locks = try reader.readMessages(field: "locks", limit: CatalogLimits.locksPerDrive)
-        let roles = try reader.readArray(field: "roles", limit: CatalogLimits.itemPage) {
-            (reader) throws(FormatError) in
-            (ItemNumber(rawValue: try reader.read()), try DriveRole(from: &reader))
-        }
-        self.roles = Dictionary(roles) { $1 }
     }
 }

@@ -4,26 +4,21 @@ import Wire
 
 /// Looks up versions of files by number, with their manifests, so that thousands of small files can
 /// be read with a few queries.
-package struct ContentsQuery: Query {
-    package static let rules = QueryRules(tag: 210, answerTag: 210, mayAnswerFromMemory: false)
+@Wire package struct ContentsQuery: Query {
+    package static let rules = QueryRules(tag: 210, mayAnswerFromMemory: false)
     /// The maximum number of files in one query.
     package static let maxFiles = 256
 
     /// A version of a file.
-    package struct File: Equatable, Sendable {
-        package let number: ItemNumber
+    @Wire package struct File: WireMessage, Equatable {
+        @Label("_") package let number: ItemNumber
         /// The version, or `nil` for the current one.
-        package let version: VersionID?
-
-        package init(_ number: ItemNumber, version: VersionID? = nil) {
-            self.number = number
-            self.version = version
-        }
+        package private(set) var version: VersionID?
     }
 
     package let drive: BucketName
     package let subject: Subject
-    package let files: [File]
+    @Limit(Self.maxFiles) package let files: [File]
     /// Whether to include the manifests. Without them, the query only checks permissions.
     package let withManifests: Bool
 
@@ -83,71 +78,18 @@ package struct ContentsQuery: Query {
 }
 
 /// The answer to a `ContentsQuery`.
-package struct ContentsPage: Equatable, Sendable {
+@Wire package struct ContentsPage: WireMessage, Equatable {
     /// The first files of the query, in order, and at least one. An element is `nil` if the version
     /// doesn't exist, the file is in the trash, or the subject may not read it.
-    package fileprivate(set) var files: [FoundContent?] = []
+    @Limit(ContentsQuery.maxFiles) package fileprivate(set) var files: [FoundContent?] = []
 }
 
 /// The content of a file, and what the audit log records about reading it. The subject may not be
 /// allowed to see the folder.
-package struct FoundContent: Equatable, Sendable {
+@Wire package struct FoundContent: WireMessage, Equatable {
     package let name: ItemName
     package let folder: ItemNumber
     /// The folder's name, or `nil` for the root.
     package let folderName: ItemName?
     package let object: FoundObject
-}
-
-extension ContentsQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.writeArray(self.files) { writer, file in
-            writer.write(file.number.rawValue)
-            writer.writeOptional(file.version) { $0.write($1.rawValue) }
-        }
-        writer.write(self.withManifests)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let files = try reader.readArray(field: "files", limit: Self.maxFiles) {
-            (reader) throws(FormatError) in
-            let number = ItemNumber(rawValue: try reader.read())
-            let version = try reader.readOptional { (reader) throws(FormatError) in
-                VersionID(rawValue: try reader.read())
-            }
-            return File(number, version: version)
-        }
-        self.init(files, in: drive, for: subject, withManifests: try reader.readBool())
-    }
-}
-
-extension ContentsPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeArray(self.files) { $0.writeOptionalMessage($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.files = try reader.readArray(field: "files", limit: ContentsQuery.maxFiles) {
-            (reader) throws(FormatError) in try reader.readOptionalMessage(FoundContent.self)
-        }
-    }
-}
-
-extension FoundContent: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-        writer.write(self.folder.rawValue)
-        writer.writeOptionalMessage(self.folderName)
-        writer.write(self.object)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            name: try ItemName(from: &reader), folder: ItemNumber(rawValue: try reader.read()),
-            folderName: try reader.readOptionalMessage(), object: try FoundObject(from: &reader))
-    }
 }

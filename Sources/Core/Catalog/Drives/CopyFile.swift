@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Copies a file, or an old version of it, within a drive. The copy shares the source's chunks.
-package struct CopyFile: DriveCommand {
+@Wire package struct CopyFile: DriveCommand {
     package static let rules = CommandRules(
         tag: 67, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -101,34 +101,5 @@ extension ObjectHead {
             sealedFor: self.sealedFor, size: self.size, modified: time, etag: self.etag,
             sha256: self.sha256, checksums: self.checksums,
             attributes: attributes ?? self.attributes)
-    }
-}
-
-extension CopyFile: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.source)
-        writer.writeOptional(self.version) { $0.write($1.rawValue) }
-        writer.write(self.target)
-        writer.write(self.missingFolders.rawValue)
-        writer.writeOptionalMessage(self.attributes)
-        writer.write(self.precondition)
-        if let details { writer.write(details) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let source = try ItemPath(from: &reader)
-        let version = try reader.readOptional { (reader) throws(FormatError) in
-            VersionID(rawValue: try reader.read())
-        }
-        self.init(
-            source, version: version, to: try ItemPath(from: &reader), in: drive, by: subject,
-            missingFolders: try MissingFolders(from: &reader),
-            attributes: try reader.readOptionalMessage(),
-            precondition: try ItemPrecondition(from: &reader))
-        if reader.remaining > 0 { self.details = try FileDetails(from: &reader) }
     }
 }

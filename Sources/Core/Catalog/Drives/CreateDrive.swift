@@ -3,25 +3,16 @@ import Primitives
 import Wire
 
 /// Creates an additional drive for a team.
-package struct CreateDrive: Command {
+@Wire package struct CreateDrive: Command {
     package static let rules = CommandRules(
         tag: 78, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
-    package let drive: BucketName
-    package let team: UserName
+    @Label("_") package let drive: BucketName
+    @Label("of") package let team: UserName
     /// The drive's encryption key, wrapped with the master key.
-    package let wrappedKey: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) package let wrappedKey: [UInt8]
     /// The drive's quota in bytes, or `nil` if it is unlimited.
     package let quotaBytes: UInt64?
-
-    package init(
-        _ drive: BucketName, of team: UserName, wrappedKey: [UInt8], quotaBytes: UInt64?
-    ) {
-        self.drive = drive
-        self.team = team
-        self.wrappedKey = wrappedKey
-        self.quotaBytes = quotaBytes
-    }
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case driveCreated = 88
@@ -49,20 +40,14 @@ package struct CreateDrive: Command {
 }
 
 /// Transfers a drive to another user or team, or deletes it with all its contents.
-package struct TransferDrive: Command {
+@Wire package struct TransferDrive: Command {
     package static let rules = CommandRules(
         tag: 79, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let drive: BucketName
-    package let owner: UserName
+    @Label("_") package let drive: BucketName
+    @Label("from") package let owner: UserName
     /// The new owner, or `nil` to delete the drive.
-    package let heir: UserName?
-
-    package init(_ drive: BucketName, from owner: UserName, to heir: UserName?) {
-        self.drive = drive
-        self.owner = owner
-        self.heir = heir
-    }
+    @Label("to") package let heir: UserName?
 
     package enum Outcome: UInt8, CommandOutcome {
         case driveTransferred = 89
@@ -82,39 +67,5 @@ package struct TransferDrive: Command {
         guard bucket.owner == self.owner.owner else { return .noSuchDrive }
         try entry.handOver(self.drive, from: self.owner, to: self.heir)
         return .driveTransferred
-    }
-}
-
-extension CreateDrive: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.team)
-        writer.writeBytes(self.wrappedKey)
-        writer.writeOptional(self.quotaBytes) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let team = try UserName(from: &reader)
-        let key = try reader.readBytes(field: "wrapped key", limit: CatalogLimits.wrappedBytes)
-        self.init(
-            drive, of: team, wrappedKey: Array(key),
-            quotaBytes: try reader.readOptional { (reader) throws(FormatError) in
-                try reader.read()
-            })
-    }
-}
-
-extension TransferDrive: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.owner)
-        writer.writeOptionalMessage(self.heir)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let owner = try UserName(from: &reader)
-        self.init(drive, from: owner, to: try reader.readOptionalMessage())
     }
 }

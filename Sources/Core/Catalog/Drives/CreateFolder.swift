@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates a folder in a drive.
-package struct CreateFolder: DriveCommand {
+@Wire package struct CreateFolder: DriveCommand {
     package static let rules = CommandRules(
         tag: 65, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -48,21 +48,5 @@ package struct CreateFolder: DriveCommand {
             brokenInvariant("createFolders returns at least one folder")
         }
         return try tree.report(item, in: folders.dropLast(), for: self.subject, as: .created)
-    }
-}
-
-extension CreateFolder: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.createsParents)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        self.init(path, in: drive, by: subject, createsParents: try reader.readBool())
     }
 }

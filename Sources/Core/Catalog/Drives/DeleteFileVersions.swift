@@ -5,7 +5,7 @@ import Wire
 /// Permanently deletes old versions of a file, newest first. Requires the manager role.
 ///
 /// Versions that were replaced before the manager got access to the file are kept.
-package struct DeleteFileVersions: ScopedCommand {
+@Wire package struct DeleteFileVersions: ScopedCommand {
     package static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .edge)
 
     /// The maximum number of rows that one command reads and writes for the versions.
@@ -14,8 +14,9 @@ package struct DeleteFileVersions: ScopedCommand {
     package let drive: BucketName
     package let subject: Subject
     package let path: ItemPath
-    /// The IDs of the versions to delete. The current version is never deleted.
-    package let versions: ClosedRange<VersionID>
+    /// The first and the last of the versions to delete. The current version is never deleted.
+    private let oldest: VersionID
+    private let latest: VersionID
 
     package init(
         _ versions: ClosedRange<VersionID>, of path: ItemPath, in drive: BucketName,
@@ -24,14 +25,16 @@ package struct DeleteFileVersions: ScopedCommand {
         self.drive = drive
         self.subject = subject.subject
         self.path = path
-        self.versions = versions
+        (self.oldest, self.latest) = (versions.lowerBound, versions.upperBound)
     }
 
-    package enum Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// `next` is the newest version that is still to be examined, or `nil` if none is left.
-        case fileVersionsDeleted(count: UInt32, next: VersionID?)
-        case driveRefused(DriveRefusal)
+        @Tag(221) case fileVersionsDeleted(count: UInt32, next: VersionID?)
+        @Tag(85) case driveRefused(DriveRefusal)
     }
+
+    private var isWellFormed: Bool { self.oldest <= self.latest }
 
     package var slot: Slot? { self.drive.slot }
 
@@ -48,13 +51,13 @@ package struct DeleteFileVersions: ScopedCommand {
         guard !item.isFolder else { return .driveRefused(.wrongKind) }
         let cursor = tree.view.versions(of: item.number)
         cursor.seek(
-            CatalogKeys.fileVersion(self.versions.upperBound, of: item.number, in: self.drive))
+            CatalogKeys.fileVersion(self.latest, of: item.number, in: self.drive))
         var (count, rowsLeft) = (UInt32(0), Self.maxRows)
         var next: VersionID?
         while let row = try cursor.next() {
             let version: FileVersion = try CatalogView.decode(
                 row.value, of: CatalogFamilies.rows, row.key)
-            guard self.versions.contains(version.file.head.version) else { break }
+            guard (self.oldest...self.latest).contains(version.file.head.version) else { break }
             guard rowsLeft > 0 else {
                 next = version.file.head.version
                 break
@@ -75,56 +78,5 @@ package struct DeleteFileVersions: ScopedCommand {
                 in: self.drive, count: count)
         }
         return .fileVersionsDeleted(count: count, next: next)
-    }
-}
-
-extension DeleteFileVersions: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.versions.lowerBound.rawValue)
-        writer.write(self.versions.upperBound.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        let at = reader.offset
-        let oldest = VersionID(rawValue: try reader.read())
-        let latest = VersionID(rawValue: try reader.read())
-        guard oldest <= latest else { throw .invalid(field: "versions", offset: at) }
-        self.init(oldest...latest, of: path, in: drive, by: subject)
-    }
-}
-
-extension DeleteFileVersions.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .fileVersionsDeleted(let count, let next):
-            writer.write(tag: 221) {
-                $0.write(count)
-                $0.writeOptional(next) { $0.write($1.rawValue) }
-            }
-        case .driveRefused(let refusal): DriveOutcome.driveRefused(refusal).encode(into: &writer)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 221:
-            self = .fileVersionsDeleted(
-                count: try reader.read(),
-                next: try reader.readOptional { (reader) throws(FormatError) in
-                    VersionID(rawValue: try reader.read())
-                })
-        case 85:
-            guard let refusal = DriveRefusal(rawValue: try reader.read()) else {
-                throw reader.unknownOutcome
-            }
-            self = .driveRefused(refusal)
-        default: throw reader.unknownOutcome
-        }
     }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Moves a file or folder to the trash.
-package struct DeleteItem: DriveCommand {
+@Wire package struct DeleteItem: DriveCommand {
     package static let rules = CommandRules(tag: 68, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
@@ -60,7 +60,7 @@ package struct DeleteItem: DriveCommand {
 
 /// The kind of item that an S3 client, which has no notion of folders, means to delete. Raw values
 /// are stored and never change.
-package enum ExpectedItem: UInt8, CaseIterable, Sendable {
+package enum ExpectedItem: UInt8, CaseIterable, WireMessage {
     case anything = 0
     case file = 1
     case emptyFolder = 2
@@ -110,36 +110,5 @@ extension DriveTree {
         try self.write(deleted, from: item)
         self.drive.trashBytes = self.drive.trashBytes.adding(Int64(clamping: item.bytes))
         return deleted
-    }
-}
-
-extension DeleteItem: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.prunesImplicitParents)
-        writer.write(self.expected.rawValue)
-        writer.write(self.precondition)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        self.init(
-            path, in: drive, by: subject, prunesImplicitParents: try reader.readBool(),
-            expected: try ExpectedItem(from: &reader),
-            precondition: try ItemPrecondition(from: &reader))
-    }
-}
-
-extension ExpectedItem {
-    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let item = Self(rawValue: try reader.read()) else {
-            throw .invalid(field: "expected item", offset: at)
-        }
-        self = item
     }
 }

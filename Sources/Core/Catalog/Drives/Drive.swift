@@ -4,7 +4,7 @@ import Wire
 
 /// A drive's frequently changing state, which any change to its tree may update. The drive's key
 /// and owner are in its bucket row, which edges cache.
-package struct Drive: Equatable, Sendable {
+@Wire package struct Drive: WireMessage, Equatable {
     /// A counter, which is added to a log entry's history ID to give the next item's number.
     var nextItem = ItemNumber(rawValue: ItemNumber.root.rawValue + 1)
     /// The quota in bytes for current files, or `nil` if it is unlimited. Trash and old versions
@@ -21,11 +21,11 @@ package struct Drive: Equatable, Sendable {
     package internal(set) var changeHorizon = VersionID(rawValue: 0)
     /// A key in the drive's history index that no short-lived version precedes, so that eviction
     /// skips protected rows only once. Empty for the start of the index.
-    var evictionCursor: [UInt8] = []
+    @Limit(CatalogLimits.rowKeyBytes) var evictionCursor: [UInt8] = []
     /// Files that editors have just renamed to a backup name, oldest first.
-    var backups: [AtomicSave.Backup] = []
+    @Limit(AtomicSave.maxBackups) var backups: [AtomicSave.Backup] = []
     /// The number of locks in `LockRows`. While it is 0, nothing looks for locks.
-    var lockCount = 0
+    @Limit(Int(UInt16.max)) var lockCount = 0
     /// When the latest `ExtendAllowance` expires, or `nil` if there was none.
     var allowanceExtendedUntil: Timestamp?
 
@@ -39,41 +39,4 @@ package struct Drive: Equatable, Sendable {
 
     /// The total size of the trash and old versions.
     var historyBytes: UInt64 { self.trashBytes.adding(Int64(clamping: self.versionBytes)) }
-}
-
-extension Drive: WireMessage {
-    private static let formatVersion: UInt8 = 6
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.nextItem.rawValue)
-        writer.writeOptional(self.quotaBytes) { $0.write($1) }
-        writer.write(self.trashBytes)
-        writer.write(self.versionBytes)
-        writer.write(self.changeHorizon.rawValue)
-        writer.write(self.reservedBytes)
-        writer.writeBytes(self.evictionCursor)
-        writer.writeMessages(self.backups)
-        writer.write(UInt16(clamping: self.lockCount))
-        writer.writeOptional(self.allowanceExtendedUntil) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.nextItem = ItemNumber(rawValue: try reader.read())
-        self.quotaBytes = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.read()
-        }
-        self.trashBytes = try reader.read()
-        self.versionBytes = try reader.read()
-        self.changeHorizon = VersionID(rawValue: try reader.read())
-        self.reservedBytes = try reader.read()
-        self.evictionCursor = Array(
-            try reader.readBytes(field: "eviction cursor", limit: CatalogLimits.rowKeyBytes))
-        self.backups = try reader.readMessages(field: "backups", limit: AtomicSave.maxBackups)
-        self.lockCount = Int(try reader.read(UInt16.self))
-        self.allowanceExtendedUntil = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.readTimestamp()
-        }
-    }
 }

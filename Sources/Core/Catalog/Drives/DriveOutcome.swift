@@ -13,40 +13,17 @@ extension DriveCommand {
 }
 
 /// The outcome of a command that changes a drive.
-package enum DriveOutcome: CommandOutcome {
+@Wire package enum DriveOutcome: CommandOutcome {
     /// The command succeeded. Carries the item's new state.
-    case itemChanged(LocatedItem)
-    case driveRefused(DriveRefusal)
+    @Tag(84) case itemChanged(LocatedItem)
+    @Tag(85) case driveRefused(DriveRefusal)
     /// See `PutObject.Outcome`.
-    case bucketReplaced
-    case chunkMarkedForDeletion(ChunkName)
-
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .itemChanged(let item): writer.write(tag: 84) { $0.write(item) }
-        case .driveRefused(let refusal): writer.write(tag: 85) { $0.write(refusal.rawValue) }
-        case .bucketReplaced: writer.write(UInt8(30))
-        case .chunkMarkedForDeletion(let name): writer.write(tag: 128) { $0.write(name) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 84: self = .itemChanged(try LocatedItem(from: &reader))
-        case 85:
-            guard let refusal = DriveRefusal(rawValue: try reader.read()) else {
-                throw reader.unknownOutcome
-            }
-            self = .driveRefused(refusal)
-        case 30: self = .bucketReplaced
-        case 128: self = .chunkMarkedForDeletion(try ChunkName(from: &reader))
-        default: throw reader.unknownOutcome
-        }
-    }
+    @Tag(30) case bucketReplaced
+    @Tag(128) case chunkMarkedForDeletion(ChunkName)
 }
 
 /// An item and its path, limited to what one user may see.
-package struct LocatedItem: Equatable, Sendable {
+@Wire package struct LocatedItem: WireMessage, Equatable {
     package let item: Item
     /// The drive's owner.
     package let owner: OwnerID
@@ -55,13 +32,13 @@ package struct LocatedItem: Equatable, Sendable {
     /// The start of the path: the drive's root, or the topmost item that the user may see.
     package let top: ItemNumber
     /// The folders strictly between `top` and the item, from the top down.
-    package let folders: [Folder]
+    @Limit(CatalogLimits.itemDepth) package let folders: [Folder]
     /// Whether neither the item nor any of its ancestors is deleted.
     package let isPresent: Bool
     /// Whether the path already had a file. Only the outcome of `SaveFile` sets it.
     package internal(set) var isReplacement = false
 
-    package struct Folder: Equatable, Sendable {
+    @Wire package struct Folder: WireMessage, Equatable {
         package let number: ItemNumber
         package let name: ItemName
         package let isPresent: Bool
@@ -88,51 +65,6 @@ extension LocatedItem {
         item.name = requested
         return LocatedItem(
             item, in: [], for: .upload(item.number, ownedBy: self.owner))
-    }
-}
-
-extension LocatedItem: WireMessage {
-    private static let isPresentBit: UInt8 = 1
-    private static let isReplacementBit: UInt8 = 2
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.item)
-        writer.write(self.owner)
-        writer.write(self.role.rawValue)
-        writer.write(self.top.rawValue)
-        writer.writeMessages(self.folders)
-        writer.write(
-            (self.isPresent ? Self.isPresentBit : 0)
-                | (self.isReplacement ? Self.isReplacementBit : 0))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.item = try Item(from: &reader)
-        self.owner = try OwnerID(from: &reader)
-        self.role = try DriveRole(from: &reader)
-        self.top = ItemNumber(rawValue: try reader.read())
-        self.folders = try reader.readMessages(field: "folders", limit: CatalogLimits.itemDepth)
-        let at = reader.offset
-        let bits = try reader.read(UInt8.self)
-        guard bits <= Self.isPresentBit | Self.isReplacementBit else {
-            throw .invalid(field: "item flags", offset: at)
-        }
-        self.isPresent = bits & Self.isPresentBit != 0
-        self.isReplacement = bits & Self.isReplacementBit != 0
-    }
-}
-
-extension LocatedItem.Folder: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.number.rawValue)
-        writer.write(self.name)
-        writer.write(self.isPresent)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            number: ItemNumber(rawValue: try reader.read()), name: try ItemName(from: &reader),
-            isPresent: try reader.readBool())
     }
 }
 
@@ -170,6 +102,7 @@ package enum ItemPrecondition: Equatable, Sendable {
     }
 }
 
+/// Written by hand, since a derived decoder wouldn't limit how deeply `at` nests.
 extension ItemPrecondition: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         switch self {
@@ -213,20 +146,10 @@ extension ItemPrecondition: WireMessage {
 }
 
 /// How a command treats missing parent folders. Raw values are stored and never change.
-package enum MissingFolders: UInt8, CaseIterable, Sendable {
+package enum MissingFolders: UInt8, CaseIterable, WireMessage {
     /// The command is refused.
     case refused = 0
     case created = 1
     /// They are created as implicit folders: see `FolderSums.isImplicit`.
     case implicit = 2
-}
-
-extension MissingFolders {
-    init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let folders = Self(rawValue: try reader.read()) else {
-            throw .invalid(field: "missing folders", offset: at)
-        }
-        self = folders
-    }
 }

@@ -3,8 +3,8 @@ import Primitives
 import Wire
 
 /// Returns a drive's usage and quota. Requires a role on the root.
-package struct DriveQuery: Query {
-    package static let rules = QueryRules(tag: 69, answerTag: 69, mayAnswerFromMemory: true)
+@Wire package struct DriveQuery: Query {
+    package static let rules = QueryRules(tag: 69, mayAnswerFromMemory: true)
 
     package let drive: BucketName
     package let subject: Subject
@@ -30,7 +30,7 @@ package struct DriveQuery: Query {
 }
 
 /// A drive, its storage usage, and the caller's role in it.
-package struct DriveUsage: Equatable, Sendable {
+@Wire package struct DriveUsage: WireMessage, Equatable {
     package let row: Drive
     package let root: Item
     package let role: DriveRole
@@ -39,32 +39,5 @@ package struct DriveUsage: Equatable, Sendable {
     /// The quota reserved by unfinished uploads, in bytes.
     package var uploadBytes: UInt64 {
         self.row.reservedBytes.adding(-Int64(clamping: self.buckets.totalBytes))
-    }
-}
-
-extension DriveQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        self.init(drive, for: try Subject(from: &reader))
-    }
-}
-
-extension DriveUsage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.row)
-        writer.write(self.root)
-        writer.write(self.role.rawValue)
-        writer.write(self.buckets)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            row: try Drive(from: &reader), root: try Item(from: &reader),
-            role: try DriveRole(from: &reader), buckets: try BucketCharges(from: &reader))
     }
 }

@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// A user's permissions on an item and its descendants. Raw values are stored and never change.
-package enum DriveRole: UInt8, CaseIterable, Comparable, Sendable {
+package enum DriveRole: UInt8, CaseIterable, Comparable, WireMessage {
     /// Can add files to a folder, but can't see its contents.
     case uploader = 2
     /// Can read.
@@ -17,7 +17,7 @@ package enum DriveRole: UInt8, CaseIterable, Comparable, Sendable {
 }
 
 /// A role that a user or team has been given on an item.
-package struct Grant: Equatable, Sendable {
+@Wire package struct Grant: WireMessage, Equatable {
     package let role: DriveRole
     package let grantedBy: UserName
     /// When the recipient got this role, or an earlier one that allowed reading the item.
@@ -34,7 +34,7 @@ package struct Grant: Equatable, Sendable {
 }
 
 /// A point in a drive's history: a time, and the change number at that time.
-package struct DriveMoment: Equatable, Sendable {
+@Wire package struct DriveMoment: WireMessage, Equatable {
     package let time: Timestamp
     package let change: VersionID
 }
@@ -130,46 +130,4 @@ struct ItemAccess {
 
 extension DriveRole {
     fileprivate var mayAdd: Bool { self == .uploader || self >= .editor }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let role = Self(rawValue: try reader.read()) else {
-            throw .invalid(field: "role", offset: at)
-        }
-        self = role
-    }
-}
-
-extension DriveMoment: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.time)
-        writer.write(self.change.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            time: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()))
-    }
-}
-
-extension Grant: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.role.rawValue)
-        writer.write(self.grantedBy)
-        writer.write(self.granted)
-        writer.write(self.change.rawValue)
-        for time in [self.expires, self.keptUntil] { writer.writeOptional(time) { $0.write($1) } }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.init(
-            role: try DriveRole(from: &reader), grantedBy: try UserName(from: &reader),
-            granted: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()),
-            expires: try reader.readBool() ? reader.readTimestamp() : nil,
-            keptUntil: try reader.readBool() ? reader.readTimestamp() : nil)
-    }
 }

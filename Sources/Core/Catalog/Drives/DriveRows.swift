@@ -90,11 +90,11 @@ enum FileVersionRows: SlotRowKind {
 }
 
 /// The location of an item's row, which determines its key.
-enum ItemLocation: Hashable, Sendable {
-    case child(of: ItemNumber, key: [UInt8])
-    case trash(of: ItemNumber, ItemNumber)
+@Wire enum ItemLocation: WireMessage, Hashable {
+    @Tag(1) @Limit(CatalogLimits.itemKeyBytes.upperBound) case child(of: ItemNumber, key: [UInt8])
+    @Tag(2) case trash(of: ItemNumber, ItemNumber)
     /// The item is permanently deleted, but its rows haven't all been removed yet.
-    case purged(ItemNumber)
+    @Tag(3) case purged(ItemNumber)
 }
 
 extension Item {
@@ -137,7 +137,7 @@ extension Item {
 
 /// A record that an item was moved or deleted from a folder, or left the folder's trash. The change
 /// feed and `RewindPlan` read it.
-package struct ItemTombstone: Equatable, Sendable {
+@Wire package struct ItemTombstone: WireMessage, Equatable {
     package let number: ItemNumber
     package let name: ItemName
     package let time: Timestamp
@@ -334,63 +334,5 @@ extension ItemNumber {
     /// Decodes the item number from the last 8 bytes of an index key.
     init(atEndOf key: [UInt8]) {
         self.init(rawValue: key.suffix(8).reduce(0) { $0 << 8 | UInt64($1) })
-    }
-}
-
-extension ItemLocation: WireMessage {
-    func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .child(let folder, let key):
-            writer.write(tag: 1) {
-                $0.write(folder.rawValue)
-                $0.writeBytes(key)
-            }
-        case .trash(let folder, let number):
-            writer.write(tag: 2) {
-                $0.write(folder.rawValue)
-                $0.write(number.rawValue)
-            }
-        case .purged(let number): writer.write(tag: 3) { $0.write(number.rawValue) }
-        }
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        switch try reader.read(UInt8.self) {
-        case 1:
-            let folder = ItemNumber(rawValue: try reader.read())
-            self = .child(
-                of: folder,
-                key: Array(
-                    try reader.readBytes(
-                        field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound)))
-        case 2:
-            let folder = ItemNumber(rawValue: try reader.read())
-            self = .trash(of: folder, ItemNumber(rawValue: try reader.read()))
-        case 3: self = .purged(ItemNumber(rawValue: try reader.read()))
-        default: throw .invalid(field: "item location", offset: at)
-        }
-    }
-}
-
-extension ItemTombstone: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.number.rawValue)
-        writer.write(self.name)
-        writer.write(self.time)
-        writer.write(self.change.rawValue)
-        writer.write(self.placed.rawValue)
-        writer.write(self.isFromTrash)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.init(
-            number: ItemNumber(rawValue: try reader.read()), name: try ItemName(from: &reader),
-            time: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()),
-            placed: VersionID(rawValue: try reader.read()), isFromTrash: try reader.readBool())
     }
 }

@@ -400,8 +400,7 @@ final class DriveTree {
         for link in try view.links(to: DriveItem(item.number, in: self.name)) {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            try self.entry.slotRows.set(
-                DriveLinkRows.self, CatalogKeys.driveLink(link.token, in: self.name.slot), to: nil)
+            try DriveLinkRows.delete([link], in: self.entry)
         }
         if let file = item.file {
             try self.entry.manifests.releaseManifest(of: file.head, in: self.name)

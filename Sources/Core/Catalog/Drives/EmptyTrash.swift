@@ -6,7 +6,7 @@ import Wire
 ///
 /// The command only marks the items, and the group removes their rows later, so a trash of any size
 /// can be emptied.
-package struct EmptyTrash: ScopedCommand {
+@Wire package struct EmptyTrash: ScopedCommand {
     package static let rules = CommandRules(
         tag: 77, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
@@ -53,17 +53,5 @@ package struct EmptyTrash: ScopedCommand {
         }
         try entry.audit(.permanentlyDeleted, by: self.subject, name: "trash", in: self.drive)
         return .trashEmptied
-    }
-}
-
-extension EmptyTrash: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        self.init(of: drive, by: try Subject(from: &reader))
     }
 }

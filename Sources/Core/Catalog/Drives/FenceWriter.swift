@@ -4,21 +4,16 @@ import Wire
 
 /// Identifies a client and the fence after which it sent a request (Kleppmann, "How to do
 /// distributed locking", 2016).
-package struct FencingToken: Equatable, Sendable {
+@Wire package struct FencingToken: WireMessage, Equatable {
     /// A random number that the client keeps across restarts.
     package let writer: UInt64
     /// The log position of the client's latest `FenceWriter`.
     package let epoch: UInt64
-
-    package init(writer: UInt64, epoch: UInt64) {
-        self.writer = writer
-        self.epoch = epoch
-    }
 }
 
 /// Makes a drive refuse the requests that a client has sent so far, if they are still on their way.
 /// Afterwards the client can learn from the change feed which of them were applied.
-package struct FenceWriter: ScopedCommand {
+@Wire package struct FenceWriter: ScopedCommand {
     package static let rules = CommandRules(tag: 190, scope: .dataGroups, proposer: .edge)
 
     package let writer: UInt64
@@ -37,10 +32,10 @@ package struct FenceWriter: ScopedCommand {
         self.path = path
     }
 
-    package enum Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// Carries the epoch for the client's next requests.
-        case writerFenced(epoch: UInt64)
-        case noSuchItem
+        @Tag(190) case writerFenced(epoch: UInt64)
+        @Tag(191) case noSuchItem
     }
 
     package var slot: Slot? { self.drive.slot }
@@ -65,12 +60,12 @@ package struct FenceWriter: ScopedCommand {
 }
 
 /// The latest fences of one user's clients in one drive, oldest first.
-struct Fences: Equatable, Sendable {
+@Wire struct Fences: WireMessage, Equatable {
     static let maxTokens = 64
     /// Far longer than a request can be delayed.
     static let lifetime: Duration = .seconds(3_600)
 
-    let tokens: [FencingToken]
+    @Limit(Self.maxTokens) let tokens: [FencingToken]
     let expires: Timestamp
 }
 
@@ -99,65 +94,5 @@ extension DriveTree {
         let fences = try self.entry.view.row(CatalogFamilies.rows, key, as: Fences.self)
         let latest = fences?.tokens.first { $0.writer == token.writer }
         if let latest, token.epoch < latest.epoch { throw self.abort(.fenced) }
-    }
-}
-
-extension FencingToken: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.writer)
-        writer.write(self.epoch)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(writer: try reader.read(), epoch: try reader.read())
-    }
-}
-
-extension Fences: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.expires)
-        writer.writeMessages(self.tokens)
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.expires = try reader.readTimestamp()
-        self.tokens = try reader.readMessages(field: "fences", limit: Self.maxTokens)
-    }
-}
-
-extension FenceWriter: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.writer)
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.writer = try reader.read()
-        self.drive = try BucketName(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.path = try ItemPath(from: &reader)
-    }
-}
-
-extension FenceWriter.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .writerFenced(let epoch): writer.write(tag: 190) { $0.write(epoch) }
-        case .noSuchItem: writer.write(UInt8(191))
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 190: self = .writerFenced(epoch: try reader.read())
-        case 191: self = .noSuchItem
-        default: throw reader.unknownOutcome
-        }
     }
 }

@@ -2,14 +2,14 @@ import Primitives
 import Wire
 
 /// An old version of a file's content.
-package struct FileVersion: Equatable, Sendable {
+@Wire package struct FileVersion: WireMessage, Equatable {
     package let file: StoredFile
     package let updatedBy: UserName
     package let replaced: Timestamp
     let replacedChange: VersionID
     /// The users and teams that could read the version in the drive that it was imported from. It
     /// is hidden from everyone else. Empty if the version wasn't imported.
-    package internal(set) var readers: [UserName] = []
+    @Limit(Self.maxReaders) package internal(set) var readers: [UserName] = []
 
     /// A lower bound for the bytes whose chunks the next newer version has too.
     var sharedBytes: UInt64 = 0
@@ -37,31 +37,5 @@ package struct FileVersion: Equatable, Sendable {
         guard subject.scope?.item == nil else { return false }
         return self.readers.contains(subject.user)
             || subject.teams.contains { $0.role >= .viewer && self.readers.contains($0.team) }
-    }
-}
-
-extension FileVersion: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.file.head)
-        writer.write(self.file.details)
-        writer.write(self.updatedBy)
-        writer.write(self.replaced)
-        writer.write(self.replacedChange.rawValue)
-        writer.writeMessages(self.readers)
-        writer.write(self.sharedBytes)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        let head = try ObjectHead(from: &reader)
-        self.init(
-            file: StoredFile(head: head, details: try FileDetails(from: &reader)),
-            updatedBy: try UserName(from: &reader), replaced: try reader.readTimestamp(),
-            replacedChange: VersionID(rawValue: try reader.read()))
-        self.readers = try reader.readMessages(field: "readers", limit: Self.maxReaders)
-        self.sharedBytes = try reader.read()
     }
 }

@@ -3,14 +3,13 @@ import Primitives
 import Wire
 
 /// Returns one page of the old versions of a file that the subject may read, newest first.
-package struct FileVersionsQuery: PagedQuery {
-    package static let rules = QueryRules(tag: 67, answerTag: 67, mayAnswerFromMemory: false)
+@Wire package struct FileVersionsQuery: PagedQuery {
+    package static let rules = QueryRules(tag: 67, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     package let path: ItemPath
-    /// At most `CatalogLimits.listPage`.
-    package let limit: Int
+    @Limit(CatalogLimits.listPage) package let limit: Int
     /// Whether to fill in each version's `readers`, for a move to another drive.
     package let includesReaders: Bool
     package var after: KeySuffix?
@@ -78,27 +77,5 @@ package struct FileVersionsQuery: PagedQuery {
             }
         }
         return readers
-    }
-}
-
-extension FileVersionsQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(UInt32(self.limit))
-        writer.write(self.includesReaders)
-        writer.writeOptionalMessage(self.after)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        self.init(
-            of: path, in: drive, for: subject,
-            limit: try reader.readPageLimit(CatalogLimits.listPage),
-            includesReaders: try reader.readBool())
-        self.after = try reader.readOptionalMessage()
     }
 }

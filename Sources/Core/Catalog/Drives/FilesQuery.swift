@@ -4,14 +4,14 @@ import Wire
 
 /// Returns one page of a folder's children together with the manifests of the files, so that
 /// thousands of small files can be read with a few queries.
-package struct FilesQuery: Query {
-    package static let rules = QueryRules(tag: 78, answerTag: 78, mayAnswerFromMemory: false)
+@Wire package struct FilesQuery: Query {
+    package static let rules = QueryRules(tag: 78, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     package let folder: ItemNumber
     /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
-    package let after: [UInt8]?
+    @Limit(CatalogLimits.itemKeyBytes.upperBound) package let after: [UInt8]?
 
     package init(
         in folder: ItemNumber, of drive: BucketName, for subject: some SubjectConvertible,
@@ -52,40 +52,8 @@ package struct FilesQuery: Query {
 package typealias FilesPage = Page<ListedFile, KeySuffix>
 
 /// An item and its content.
-package struct ListedFile: Equatable, Sendable {
+@Wire package struct ListedFile: WireMessage, Equatable {
     package let item: Item
     /// The file's content, or `nil` for a folder.
     package let object: FoundObject?
-}
-
-extension FilesQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.folder.rawValue)
-        writer.writeOptional(self.after) { $0.writeBytes($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let folder = ItemNumber(rawValue: try reader.read())
-        let after = try reader.readOptional { (reader) throws(FormatError) in
-            Array(
-                try reader.readBytes(
-                    field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound))
-        }
-        self.init(in: folder, of: drive, for: subject, after: after)
-    }
-}
-
-extension ListedFile: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.item)
-        writer.writeOptionalMessage(self.object)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(item: try Item(from: &reader), object: try reader.readOptionalMessage())
-    }
 }

@@ -4,7 +4,7 @@ import Wire
 
 /// Directs a `PutFile` to store its content as an old version of a file that was moved from another
 /// drive.
-package struct ImportedVersion: Equatable, Sendable {
+@Wire package struct ImportedVersion: WireMessage, Equatable {
     /// The position in the source's list of versions, where 0 is the newest.
     let rank: UInt16
     let original: FileVersion
@@ -60,17 +60,5 @@ package struct ImportedVersion: Equatable, Sendable {
             readers: readers.isEmpty ? [subject.user] : readers)
         try tree.allowance.add(version, of: item.number)
         return try tree.report(item, in: found.folders, for: subject, as: nil)
-    }
-}
-
-extension ImportedVersion: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.rank)
-        writer.write(self.original)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let rank = try reader.read(UInt16.self)
-        self.init(try FileVersion(from: &reader), rank: rank)
     }
 }

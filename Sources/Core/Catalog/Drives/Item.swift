@@ -2,11 +2,12 @@ import Primitives
 import Wire
 
 /// A file or folder in a drive.
-package struct Item: Equatable, Sendable {
+@Wire package struct Item: WireMessage, Equatable {
     package let number: ItemNumber
     /// The parent folder, or the folder that the item was deleted from.
     package internal(set) var folder: ItemNumber
-    package internal(set) var name: ItemName
+    /// `nil` for the root, whose empty name isn't valid anywhere else.
+    private var storedName: ItemName?
     package internal(set) var created: Timestamp
     /// When the item itself last changed.
     package internal(set) var updated: Timestamp
@@ -20,7 +21,7 @@ package struct Item: Equatable, Sendable {
     /// for a folder, so that a busy folder is rarely reindexed.
     private(set) var listedChange: VersionID
     package internal(set) var content: Content
-    package internal(set) var state = State.present
+    package internal(set) var state: State = .present
     /// When the item was last moved into a location that more users can see. Its earlier history is
     /// hidden from them.
     var shared: DriveMoment?
@@ -31,21 +32,21 @@ package struct Item: Equatable, Sendable {
     var placedChange: VersionID
     /// A folder's client-defined properties, opaque to the catalog. A file's properties are stored
     /// in its attributes.
-    package internal(set) var properties: [UInt8] = []
+    @Limit(CatalogLimits.folderPropertyBytes) package internal(set) var properties: [UInt8] = []
 
     /// The data specific to a folder or a file.
-    package enum Content: Equatable, Sendable {
-        case folder(FolderSums)
-        case file(StoredFile)
+    @Wire package enum Content: WireMessage, Equatable {
+        @Tag(1) case folder(FolderSums)
+        @Tag(2) case file(StoredFile)
     }
 
     /// Whether the item is live, in the trash, or permanently deleted.
-    package enum State: Equatable, Sendable {
-        case present
+    @Wire package enum State: WireMessage, Equatable {
+        @Tag(0) case present
         /// In the trash. The item can be restored until it expires.
-        case deleted(at: Timestamp, by: UserName)
+        @Tag(1) case deleted(at: Timestamp, by: UserName)
         /// Permanently deleted. The item's rows are removed incrementally.
-        case purged(at: Timestamp)
+        @Tag(2) case purged(at: Timestamp)
     }
 
     /// Creates a new item.
@@ -55,7 +56,7 @@ package struct Item: Equatable, Sendable {
     ) {
         self.number = number
         self.folder = folder
-        self.name = name
+        self.storedName = number == .root ? nil : name
         self.created = time
         (self.createdChange, self.placedChange) = (change, change)
         self.updated = time
@@ -64,6 +65,11 @@ package struct Item: Equatable, Sendable {
         self.change = change
         self.listedChange = change
         self.content = content
+    }
+
+    package internal(set) var name: ItemName {
+        get { self.storedName ?? .root }
+        set { self.storedName = self.number == .root ? nil : newValue }
     }
 
     /// Records a change to the item itself.
@@ -118,16 +124,18 @@ package struct Item: Equatable, Sendable {
     /// The number of folder levels that the item occupies: 0 for a file, 1 for a folder without
     /// subfolders.
     var height: Int { self.sums.map { $0.height + 1 } ?? 0 }
+
+    private var isWellFormed: Bool { self.storedName != nil || self.number == .root }
 }
 
 /// The totals of a folder's descendants, excluding deleted ones.
-package struct FolderSums: Equatable, Sendable {
+@Wire package struct FolderSums: WireMessage, Equatable {
     package internal(set) var bytes: UInt64 = 0
     package internal(set) var files: UInt64 = 0
     package internal(set) var folders: UInt64 = 0
     /// A histogram of the heights of direct subfolders, starting at height 1. It gives the folder's
     /// new height when a subfolder is removed.
-    var heights: [UInt32] = []
+    @Limit(CatalogLimits.itemDepth) var heights: [UInt32] = []
     /// Whether the folder was created only because an S3 key contained its name. S3 has no folders,
     /// so it is deleted along with its last file.
     let isImplicit: Bool
@@ -197,18 +205,13 @@ extension UInt64 {
 }
 
 /// A file's content and its client-supplied metadata.
-package struct StoredFile: Equatable, Sendable {
+@Wire package struct StoredFile: WireMessage, Equatable {
     package let head: ObjectHead
     package internal(set) var details: FileDetails
-
-    package init(head: ObjectHead, details: FileDetails) {
-        self.head = head
-        self.details = details
-    }
 }
 
 /// Client-supplied metadata of a file. The catalog stores it without interpreting it.
-package struct FileDetails: Equatable, Sendable {
+@Wire package struct FileDetails: WireMessage, Equatable {
     /// The file's modification time on the client, in nanoseconds since 1970.
     package var modifiedNanoseconds: Int64?
     package var isExecutable = false
@@ -216,138 +219,13 @@ package struct FileDetails: Equatable, Sendable {
     package var isSymbolicLink = false
     /// The SHA-256 of the SHA-256s of each 4 MiB block (Dropbox, "Content hash"), as an edge
     /// computed it. It is `nil` if that would have meant reading a large file back.
-    package var contentHash: [UInt8]?
+    @Limit(32...32) package var contentHash: [UInt8]?
     /// The unverified name of whoever sent the file through a file request, or `nil` if a user
     /// stored it. At most `maxSenderBytes`.
-    package var sender: String?
+    @Limit(Self.maxSenderBytes) package var sender: String?
     /// Who saved the content. No client supplies it: the drive fills it in, unless the content was
     /// moved or restored and already has an author.
     package var author: UserName?
 
     package static let maxSenderBytes = 100
-
-    package init() {}
-}
-
-extension Item: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.number.rawValue)
-        writer.write(self.folder.rawValue)
-        writer.writeOptional(self.number == .root ? nil : self.name) { $0.write($1) }
-        writer.write(self.created)
-        writer.write(self.createdChange.rawValue)
-        writer.write(self.placedChange.rawValue)
-        writer.write(self.updated)
-        writer.write(self.updatedBy)
-        writer.write(self.revision.rawValue)
-        writer.write(self.change.rawValue)
-        switch self.content {
-        case .folder(let sums): writer.write(tag: 1) { $0.write(sums) }
-        case .file(let file):
-            writer.write(tag: 2) {
-                $0.write(file.head)
-                $0.write(file.details)
-            }
-        }
-        switch self.state {
-        case .present: writer.write(UInt8(0))
-        case .deleted(let time, let user):
-            writer.write(tag: 1) {
-                $0.write(time)
-                $0.write(user)
-            }
-        case .purged(let time): writer.write(tag: 2) { $0.write(time) }
-        }
-        writer.writeOptionalMessage(self.shared)
-        writer.write(self.listedChange.rawValue)
-        writer.writeBytes(self.properties)
-        writer.writeOptional(self.moved) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.number = ItemNumber(rawValue: try reader.read())
-        self.folder = ItemNumber(rawValue: try reader.read())
-        let name: ItemName? = try reader.readOptionalMessage()
-        guard name != nil || self.number == .root else {
-            throw .invalid(field: "item name", offset: reader.offset - 1)
-        }
-        self.name = name ?? .root
-        self.created = try reader.readTimestamp()
-        self.createdChange = VersionID(rawValue: try reader.read())
-        self.placedChange = VersionID(rawValue: try reader.read())
-        self.updated = try reader.readTimestamp()
-        self.updatedBy = try UserName(from: &reader)
-        self.revision = VersionID(rawValue: try reader.read())
-        self.change = VersionID(rawValue: try reader.read())
-        let at = reader.offset
-        switch try reader.read(UInt8.self) {
-        case 1: self.content = .folder(try FolderSums(from: &reader))
-        case 2:
-            let head = try ObjectHead(from: &reader)
-            self.content = .file(
-                StoredFile(head: head, details: try FileDetails(from: &reader)))
-        default: throw .invalid(field: "item", offset: at)
-        }
-        switch try reader.read(UInt8.self) {
-        case 0: self.state = .present
-        case 1:
-            self.state = .deleted(
-                at: try reader.readTimestamp(), by: try UserName(from: &reader))
-        case 2: self.state = .purged(at: try reader.readTimestamp())
-        default: throw .invalid(field: "item state", offset: at)
-        }
-        self.shared = try reader.readOptionalMessage()
-        self.listedChange = VersionID(rawValue: try reader.read())
-        self.properties = Array(
-            try reader.readBytes(field: "properties", limit: CatalogLimits.folderPropertyBytes))
-        if try reader.readBool() { self.moved = try reader.readTimestamp() }
-    }
-}
-
-extension FolderSums: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bytes)
-        writer.write(self.files)
-        writer.write(self.folders)
-        writer.writeArray(self.heights) { $0.write($1) }
-        writer.write(self.isImplicit)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.bytes = try reader.read()
-        self.files = try reader.read()
-        self.folders = try reader.read()
-        self.heights = try reader.readArray(
-            field: "heights", limit: CatalogLimits.itemDepth
-        ) { (reader) throws(FormatError) in try reader.read() }
-        self.isImplicit = try reader.readBool()
-    }
-}
-
-extension FileDetails: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeOptional(self.modifiedNanoseconds) { $0.write($1) }
-        writer.write(self.isExecutable)
-        writer.write(self.isSymbolicLink)
-        writer.writeOptional(self.contentHash) { $0.writeBytes($1) }
-        writer.writeOptional(self.sender) { $0.writeString($1) }
-        writer.writeOptionalMessage(self.author)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.modifiedNanoseconds = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.read()
-        }
-        self.isExecutable = try reader.readBool()
-        self.isSymbolicLink = try reader.readBool()
-        self.contentHash = try reader.readSHA256()
-        self.sender = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.readString(field: "sender", limit: Self.maxSenderBytes)
-        }
-        self.author = try reader.readOptionalMessage()
-    }
 }

@@ -11,8 +11,8 @@ import Wire
 /// Each entry reflects the state at the time its page is read. A pass ends only once it has caught
 /// up with the changes made between its pages, so the client ends up with the tree as of the last
 /// page.
-package struct ItemChangesQuery: Query {
-    package static let rules = QueryRules(tag: 68, answerTag: 68, mayAnswerFromMemory: false)
+@Wire package struct ItemChangesQuery: Query {
+    package static let rules = QueryRules(tag: 68, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
@@ -20,12 +20,11 @@ package struct ItemChangesQuery: Query {
     package let since: VersionID
     /// Up to `maxSeen` changes that the client relies on. Unless all are from the drive's history,
     /// the result is `.noSuchBucket`.
-    package let seen: [VersionID]
+    @Limit(Self.maxSeen) package let seen: [VersionID]
     package static let maxSeen = 66
     /// The previous page's `next`, or empty for the first page.
-    package let start: [ChangePosition]
-    /// At most `CatalogLimits.listPage`.
-    package let limit: Int
+    @Limit(CatalogLimits.itemDepth) package let start: [ChangePosition]
+    @Limit(CatalogLimits.listPage) package let limit: Int
     /// Whether to also report folders that have only a changed descendant.
     package let includesAncestors: Bool
 
@@ -89,7 +88,7 @@ package struct ItemChangesQuery: Query {
 }
 
 /// One page of the changes below a folder.
-package struct ItemChanges: Equatable, Sendable {
+@Wire package struct ItemChanges: WireMessage, Equatable {
     /// The folder's current state. After the last page, its change number is the next `since`.
     package let folder: LocatedItem
     /// The drive's restore generation: when it was created, or last marked as restored.
@@ -103,13 +102,13 @@ package struct ItemChanges: Equatable, Sendable {
     /// The start of the next page, or empty if this is the last one.
     package var next: [ChangePosition] { self.page.next?.positions ?? [] }
 
-    package enum Entry: Equatable, Sendable {
+    @Wire package enum Entry: WireMessage, Equatable {
         /// The item was created, changed or moved, and is now below the folder.
-        case item(Item)
+        @Tag(1) case item(Item)
         /// The item, which was once in `from`, is no longer anywhere below the folder.
         ///
         /// The name is omitted, since the item may have left before the user got access to `from`.
-        case left(ItemNumber, from: ItemNumber)
+        @Tag(2) case left(ItemNumber, from: ItemNumber)
 
         fileprivate var number: ItemNumber {
             switch self {
@@ -121,7 +120,7 @@ package struct ItemChanges: Equatable, Sendable {
 }
 
 /// The change feed's position in one folder. Tombstones are read first, then changed children.
-package struct ChangePosition: Equatable, Sendable {
+@Wire package struct ChangePosition: WireMessage, Equatable {
     package let folder: ItemNumber
     /// Changes in the folder up to and including this one are not reported.
     fileprivate var since: VersionID
@@ -237,93 +236,5 @@ private struct ChangeWalk {
             throw .corrupt("change index key \(Hex.encode(row.key)) refers to a missing item")
         }
         return (item, item.listedChange)
-    }
-}
-
-extension ItemChangesQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.folder)
-        writer.write(self.since.rawValue)
-        writer.writeArray(self.seen) { $0.write($1.rawValue) }
-        writer.writeMessages(self.start)
-        writer.write(UInt32(self.limit))
-        writer.write(self.includesAncestors)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let folder = try ItemPath(from: &reader)
-        let since = VersionID(rawValue: try reader.read())
-        let seen = try reader.readArray(field: "seen", limit: Self.maxSeen) {
-            (reader) throws(FormatError) in VersionID(rawValue: try reader.read())
-        }
-        self.init(
-            below: folder, since: since, seen: seen, in: drive, for: subject,
-            start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth),
-            limit: try reader.readPageLimit(CatalogLimits.listPage),
-            includesAncestors: try reader.readBool())
-    }
-}
-
-extension ChangePosition: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.folder.rawValue)
-        writer.write(self.since.rawValue)
-        writer.write(self.entered.rawValue)
-        writer.write(self.isPastTombstones)
-        writer.write(self.change.rawValue)
-        writer.write(self.item.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.folder = ItemNumber(rawValue: try reader.read())
-        self.since = VersionID(rawValue: try reader.read())
-        self.entered = VersionID(rawValue: try reader.read())
-        self.isPastTombstones = try reader.readBool()
-        self.change = VersionID(rawValue: try reader.read())
-        self.item = ItemNumber(rawValue: try reader.read())
-    }
-}
-
-extension ItemChanges: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.folder)
-        writer.write(self.driveCreated)
-        writer.write(self.isComplete)
-        writer.write(self.page)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            folder: try LocatedItem(from: &reader), driveCreated: try reader.readTimestamp(),
-            isComplete: try reader.readBool())
-        self.page = try Page(from: &reader)
-    }
-}
-
-extension ItemChanges.Entry: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .item(let item): writer.write(tag: 1) { $0.write(item) }
-        case .left(let item, let folder):
-            writer.write(tag: 2) {
-                $0.write(item.rawValue)
-                $0.write(folder.rawValue)
-            }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        switch try reader.read(UInt8.self) {
-        case 1: self = .item(try Item(from: &reader))
-        case 2:
-            let item = ItemNumber(rawValue: try reader.read())
-            self = .left(item, from: ItemNumber(rawValue: try reader.read()))
-        default: throw .invalid(field: "change", offset: at)
-        }
     }
 }

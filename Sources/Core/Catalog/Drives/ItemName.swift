@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// The ID of a file or folder within its drive. It is random, and never changes.
-package struct ItemNumber: RawRepresentable, Hashable, Comparable, Sendable,
+package struct ItemNumber: RawRepresentable, Hashable, Comparable, WireMessage,
     CustomStringConvertible
 {
     package let rawValue: UInt64
@@ -94,15 +94,10 @@ extension ItemName: WireMessage {
 }
 
 /// A path relative to an item. It need not exist.
-package struct ItemPath: Hashable, Sendable {
-    package let start: ItemNumber
+@Wire package struct ItemPath: WireMessage, Hashable {
+    @Label("from") package private(set) var start: ItemNumber = .root
     /// The path's components. If there are none, the path refers to `start` itself.
-    package let names: [ItemName]
-
-    package init(from start: ItemNumber = .root, _ names: [ItemName] = []) {
-        self.start = start
-        self.names = names
-    }
+    @Label("_") @Limit(CatalogLimits.itemDepth) package private(set) var names: [ItemName] = []
 }
 
 extension ItemPath {
@@ -119,18 +114,5 @@ extension ItemPath {
         }
         guard names.count <= CatalogLimits.itemDepth else { return nil }
         self.init(names)
-    }
-}
-
-extension ItemPath: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.start.rawValue)
-        writer.writeMessages(self.names)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            from: ItemNumber(rawValue: try reader.read()),
-            try reader.readMessages(field: "path", limit: CatalogLimits.itemDepth))
     }
 }

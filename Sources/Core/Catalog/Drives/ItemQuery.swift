@@ -4,8 +4,8 @@ import Wire
 
 /// Looks up a file or folder by path or number. The result has everything that a request needs: the
 /// item's path as the subject may see it, their role, and optionally the manifest.
-package struct ItemQuery: Query {
-    package static let rules = QueryRules(tag: 64, answerTag: 64, mayAnswerFromMemory: true)
+@Wire package struct ItemQuery: Query {
+    package static let rules = QueryRules(tag: 64, mayAnswerFromMemory: true)
 
     package let drive: BucketName
     package let subject: Subject
@@ -49,45 +49,11 @@ package struct ItemQuery: Query {
 }
 
 /// The result of an `ItemQuery`.
-package struct FoundItem: Equatable, Sendable {
+@Wire package struct FoundItem: WireMessage, Equatable {
     package let place: LocatedItem
     /// The file's content, if `withManifest` was set.
     package let object: FoundObject?
 
     package var item: Item { self.place.item }
     package var role: DriveRole { self.place.role }
-}
-
-extension ItemQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.writeOptional(self.version) { $0.write($1.rawValue) }
-        writer.write(self.withManifest)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        let version = try reader.readOptional { (reader) throws(FormatError) in
-            VersionID(rawValue: try reader.read())
-        }
-        self.init(
-            path, version: version, in: drive, for: subject, withManifest: try reader.readBool())
-    }
-}
-
-extension FoundItem: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.place)
-        writer.writeOptionalMessage(self.object)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            place: try LocatedItem(from: &reader),
-            object: try reader.readOptionalMessage())
-    }
 }

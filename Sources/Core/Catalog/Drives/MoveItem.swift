@@ -4,7 +4,7 @@ import Wire
 
 /// Renames or moves a file or folder, or restores it from the trash. Moving a folder costs the same
 /// as moving a file, regardless of its contents.
-package struct MoveItem: DriveCommand {
+@Wire package struct MoveItem: DriveCommand {
     package static let rules = CommandRules(
         tag: 66, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -141,27 +141,5 @@ package struct MoveItem: DriveCommand {
             .folder: action == .renamed ? nil : folders.last.map(tree.title),
         ]
         return try tree.report(moved, in: marked, for: self.subject, as: action, details)
-    }
-}
-
-extension MoveItem: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.source)
-        writer.write(self.target)
-        writer.write(self.createsParents)
-        writer.write(self.replaces)
-        writer.write(self.precondition)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let source = try ItemPath(from: &reader)
-        let target = try ItemPath(from: &reader)
-        self.init(
-            source, to: target, in: drive, by: subject, createsParents: try reader.readBool(),
-            replaces: try reader.readBool(), precondition: try ItemPrecondition(from: &reader))
     }
 }

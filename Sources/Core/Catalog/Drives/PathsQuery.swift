@@ -4,8 +4,8 @@ import Wire
 
 /// Lists a drive like an S3 bucket: returns one page of files in the byte order of their paths. An
 /// empty folder appears as a key that ends in a slash.
-package struct PathsQuery: Query {
-    package static let rules = QueryRules(tag: 70, answerTag: 70, mayAnswerFromMemory: false)
+@Wire package struct PathsQuery: Query {
+    package static let rules = QueryRules(tag: 70, mayAnswerFromMemory: false)
 
     package let list: ListObjects
     package let subject: Subject
@@ -28,18 +28,6 @@ package struct PathsQuery: Query {
         var listing = PathListing(drive, self.list)
         if self.list.limit > 0 { _ = try listing.visit(root, path: []) }
         return .found(listing.page)
-    }
-}
-
-extension PathsQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.list)
-        writer.write(self.subject)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let list = try ListObjects(from: &reader)
-        self.init(list, for: try Subject(from: &reader))
     }
 }
 

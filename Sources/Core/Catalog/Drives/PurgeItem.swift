@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Permanently deletes an item in the trash. Requires the manager role.
-package struct PurgeItem: DriveCommand {
+@Wire package struct PurgeItem: DriveCommand {
     package static let rules = CommandRules(tag: 69, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
@@ -34,19 +34,5 @@ package struct PurgeItem: DriveCommand {
         try tree.purge(item)
         return try tree.report(
             item, in: found.folders, for: self.subject, as: .permanentlyDeleted)
-    }
-}
-
-extension PurgeItem: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.item.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        self.init(ItemNumber(rawValue: try reader.read()), in: drive, by: subject)
     }
 }

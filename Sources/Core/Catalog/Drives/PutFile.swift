@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates or overwrites a file in a drive. Overwritten content is kept as an old version.
-package struct PutFile: DriveCommand {
+@Wire package struct PutFile: DriveCommand {
     package static let rules = CommandRules(
         tag: 64, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -16,8 +16,6 @@ package struct PutFile: DriveCommand {
     package let precondition: ItemPrecondition
     /// If set, the content is stored as an old version instead of the current one.
     package var imported: ImportedVersion?
-    /// Whether the file may complete an editor's save. `PutFiles` clears it, and it isn't encoded.
-    var mayBeAtomicSave = true
 
     package init(
         _ file: NewFile, _ content: FileContent, to path: ItemPath, in drive: BucketName,
@@ -35,9 +33,16 @@ package struct PutFile: DriveCommand {
 
     package typealias Outcome = DriveOutcome
 
+    private var isWellFormed: Bool { self.content.allows(size: self.file.size) }
+
     package var slot: Slot? { self.drive.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        try self.apply(to: entry, mayBeAtomicSave: true)
+    }
+
+    /// - Parameter mayBeAtomicSave: Whether the file may complete an editor's save.
+    func apply(to entry: OpenEntry, mayBeAtomicSave: Bool) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive),
             let bucket = try entry.anyBucket(self.drive)
         else { return .driveRefused(.noSuchDrive) }
@@ -95,7 +100,7 @@ package struct PutFile: DriveCommand {
         if let imported { return try imported.store(stored, at: found, in: tree, by: self.subject) }
         let outcome = try tree.store(
             stored, at: found, self.missingFolders, by: self.subject,
-            mayBeAtomicSave: self.mayBeAtomicSave)
+            mayBeAtomicSave: mayBeAtomicSave)
         try self.writeReceipt(for: outcome, in: entry)
         return outcome
     }
@@ -134,11 +139,11 @@ extension FoundPath {
 }
 
 /// The content of a new file, whose chunks are already stored.
-package enum FileContent: Equatable, Sendable {
-    case object(ObjectContent)
+@Wire package enum FileContent: WireMessage, Equatable {
+    @Tag(1) case object(ObjectContent)
     /// Content with more chunks than fit into one command. It was stored as a multipart upload,
     /// which this command completes. `leftOut` holds the uploaded parts that the file doesn't use.
-    case upload(UploadID, revision: UInt64, PartTable, leftOut: PartSet = PartSet())
+    @Tag(2) case upload(UploadID, revision: UInt64, PartTable, leftOut: PartSet = PartSet())
 
     var isInline: Bool {
         if case .object(let content) = self { content.manifest.isInline } else { false }
@@ -150,61 +155,22 @@ package enum FileContent: Equatable, Sendable {
         case .upload(_, _, let parts, _): parts.sizeBytes == size
         }
     }
-}
 
-extension FileContent: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .object(let content): writer.write(tag: 1) { $0.write(content) }
-        case .upload(let id, let revision, let parts, let leftOut):
-            writer.write(tag: 2) {
-                $0.write(id.rawValue)
-                $0.write(revision)
-                $0.write(parts)
-                $0.write(leftOut)
-            }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        switch try reader.read(UInt8.self) {
-        case 1: self = .object(try ObjectContent(from: &reader))
-        case 2:
-            let id = UploadID(rawValue: try reader.read())
-            let revision = try reader.read(UInt64.self)
-            let parts = try PartTable(from: &reader)
-            let leftOut = try PartSet(from: &reader)
-            guard leftOut.isDisjoint(with: parts) else {
-                throw .invalid(field: "omitted parts", offset: at)
-            }
-            self = .upload(id, revision: revision, parts, leftOut: leftOut)
-        default: throw .invalid(field: "file content", offset: at)
-        }
+    private var isWellFormed: Bool {
+        guard case .upload(_, _, let parts, let leftOut) = self else { return true }
+        return leftOut.isDisjoint(with: parts)
     }
 }
 
 /// The metadata of a new file.
-package struct NewFile: Equatable, Sendable {
+@Wire package struct NewFile: WireMessage, Equatable {
     package let size: UInt64
     package let etag: ObjectETag
-    package let sha256: [UInt8]?
-    package let checksums: [ObjectChecksum]
-    package internal(set) var attributes: ObjectAttributes
-    package let details: FileDetails
-
-    package init(
-        size: UInt64, etag: ObjectETag, sha256: [UInt8]? = nil,
-        checksums: [ObjectChecksum] = [], attributes: ObjectAttributes = ObjectAttributes(),
-        details: FileDetails = FileDetails()
-    ) {
-        self.size = size
-        self.etag = etag
-        self.sha256 = sha256
-        self.checksums = checksums
-        self.attributes = attributes
-        self.details = details
-    }
+    @Limit(32...32) package private(set) var sha256: [UInt8]?
+    @Limit(CatalogLimits.checksumsPerObject)
+    package private(set) var checksums: [ObjectChecksum] = []
+    package internal(set) var attributes = ObjectAttributes()
+    package private(set) var details = FileDetails()
 }
 
 extension DriveTree {
@@ -258,55 +224,5 @@ extension Item {
         self.updated = entry.now
         self.updatedBy = user
         self.recordChange(entry.version)
-    }
-}
-
-extension PutFile: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.missingFolders.rawValue)
-        writer.write(self.precondition)
-        writer.write(self.file)
-        writer.write(self.content)
-        if let imported { writer.write(imported) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        let missingFolders = try MissingFolders(from: &reader)
-        let precondition = try ItemPrecondition(from: &reader)
-        let at = reader.offset
-        let file = try NewFile(from: &reader)
-        let content = try FileContent(from: &reader)
-        guard content.allows(size: file.size) else { throw .invalid(field: "size", offset: at) }
-        self.init(
-            file, content, to: path, in: drive, by: subject, missingFolders: missingFolders,
-            precondition: precondition)
-        if reader.remaining > 0 { self.imported = try ImportedVersion(from: &reader) }
-    }
-}
-
-extension NewFile: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.size)
-        writer.write(self.etag)
-        writer.writeOptional(self.sha256) { $0.writeBytes($1) }
-        writer.writeMessages(self.checksums)
-        writer.write(self.attributes)
-        writer.write(self.details)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            size: try reader.read(), etag: try ObjectETag(from: &reader),
-            sha256: try reader.readSHA256(),
-            checksums: try reader.readMessages(
-                field: "checksums", limit: CatalogLimits.checksumsPerObject),
-            attributes: try ObjectAttributes(from: &reader),
-            details: try FileDetails(from: &reader))
     }
 }

@@ -6,32 +6,23 @@ import Wire
 ///
 /// The batch produces a single result in the session and, unless it has only one file, one audit
 /// entry per folder and action.
-package struct PutFiles: SubjectCommand {
+@Wire package struct PutFiles: SubjectCommand {
     package static let rules = CommandRules(
         tag: 90, scope: .dataGroups, proposer: .edge, grows: true)
 
     /// A file with inline content or a list of chunks. Missing parent folders are created.
-    package struct File: Equatable, Sendable {
-        package let path: ItemPath
-        package let file: NewFile
-        package let content: ObjectContent
-        package fileprivate(set) var precondition: ItemPrecondition
+    @Wire package struct File: WireMessage, Equatable {
+        @Label("_") package let file: NewFile
+        @Label("_") package let content: ObjectContent
+        @Label("to") package let path: ItemPath
+        package private(set) var precondition: ItemPrecondition = .none
 
-        package init(
-            _ file: NewFile, _ content: ObjectContent, to path: ItemPath,
-            precondition: ItemPrecondition = .none
-        ) {
-            self.precondition = precondition
-            self.path = path
-            self.file = file
-            self.content = content
-        }
+        private var isWellFormed: Bool { self.content.allows(size: self.file.size) }
     }
 
     package let drive: BucketName
     package let subject: Subject
-    /// At most `CatalogLimits.filesPerCommand`.
-    package let files: [File]
+    @Limit(CatalogLimits.filesPerCommand) package let files: [File]
 
     package init(_ files: [File], in drive: BucketName, by subject: some SubjectConvertible) {
         self.drive = drive
@@ -39,51 +30,53 @@ package struct PutFiles: SubjectCommand {
         self.files = files
     }
 
-    package struct Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// The outcome for each file, in the order of the command.
-        package let files: [FileOutcome]
+        @Tag(99) @Limit(CatalogLimits.filesPerCommand) case filesPut([FileOutcome])
+
+        package var files: [FileOutcome] {
+            switch self {
+            case .filesPut(let files): files
+            }
+        }
     }
 
     /// The outcome for one file of the batch.
-    package enum FileOutcome: Equatable, Sendable {
-        case stored(Stored)
-        case refused(DriveRefusal)
+    @Wire package enum FileOutcome: WireMessage, Equatable {
+        @Tag(5) case stored(Stored)
+        @Tag(2) case refused(DriveRefusal)
         /// See `PutObject.Outcome`.
-        case bucketReplaced
-        case chunkMarkedForDeletion(ChunkName)
+        @Tag(3) case bucketReplaced
+        @Tag(4) case chunkMarkedForDeletion(ChunkName)
     }
 
     /// What the drive assigned to a file. Sessions keep every outcome, so it omits what the sender
     /// already knows.
-    package struct Stored: Equatable, Sendable {
+    @Wire package struct Stored: WireMessage, Equatable {
         package let number: ItemNumber
         /// The stored name, which may differ from the requested one.
         package let name: ItemName
         /// The file's version and change number.
         package let change: VersionID
         /// The file's folder, or `.none` if the subject can't see it.
-        package fileprivate(set) var folder = ItemNumber.none
-        package fileprivate(set) var time = Timestamp(milliseconds: 0)
+        package let folder: ItemNumber
+        package let time: Timestamp
 
         /// Takes these from a file whose last change created its current version.
         package init(_ place: LocatedItem) {
             let item = place.item
-            self.init(item.number, item.name, item.change)
-            if place.top != item.number { self.folder = item.folder }
+            self.number = item.number
+            self.name = item.name
+            self.change = item.change
+            self.folder = place.top == item.number ? .none : item.folder
             self.time = item.updated
-        }
-
-        fileprivate init(_ number: ItemNumber, _ name: ItemName, _ change: VersionID) {
-            self.number = number
-            self.name = name
-            self.change = change
         }
     }
 
     package var slot: Slot? { self.drive.slot }
 
     func outcome(refusedFor reason: DriveRefusal) -> Outcome {
-        Outcome(files: self.files.map { _ in .refused(reason) })
+        .filesPut(self.files.map { _ in .refused(reason) })
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -98,11 +91,10 @@ package struct PutFiles: SubjectCommand {
         var folders: [(folder: ItemNumber, action: AuditAction, count: UInt32)] = []
         for (ordinal, file) in self.files.enumerated() {
             if ordinal > 0 { entry.takeNextVersion() }
-            var put = PutFile(
+            let put = PutFile(
                 file.file, .object(file.content), to: file.path, in: self.drive, by: subject,
                 missingFolders: .created, precondition: file.precondition)
-            put.mayBeAtomicSave = false
-            switch try put.apply(to: entry) {
+            switch try put.apply(to: entry, mayBeAtomicSave: false) {
             case .itemChanged(let stored):
                 let item = stored.item
                 outcomes.append(.stored(Stored(stored.maskingName(as: file.path.names.last))))
@@ -120,7 +112,7 @@ package struct PutFiles: SubjectCommand {
             }
         }
         if isAggregated { try self.audit(folders, in: entry) }
-        return Outcome(files: outcomes)
+        return .filesPut(outcomes)
     }
 
     private func audit(
@@ -133,108 +125,6 @@ package struct PutFiles: SubjectCommand {
                 folder.action, by: self.subject, item: folder.folder,
                 name: item.map { tree.title(of: $0) } ?? "", in: self.drive, count: folder.count,
                 ordinal: UInt16(ordinal))
-        }
-    }
-}
-
-extension PutFiles: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.writeMessages(self.files)
-        guard self.files.contains(where: { $0.precondition != .none }) else { return }
-        for file in self.files { writer.write(file.precondition) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        var files: [File] = try reader.readMessages(
-            field: "files", limit: CatalogLimits.filesPerCommand)
-        if reader.remaining > 0 {
-            let at = reader.offset
-            for index in files.indices {
-                files[index].precondition = try ItemPrecondition(from: &reader)
-            }
-            guard files.contains(where: { $0.precondition != .none }) else {
-                throw .invalid(field: "preconditions", offset: at)
-            }
-        }
-        self.init(files, in: drive, by: subject)
-    }
-}
-
-/// The precondition is encoded at the end of the command.
-extension PutFiles.File: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.path)
-        writer.write(self.file)
-        writer.write(self.content)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let path = try ItemPath(from: &reader)
-        let at = reader.offset
-        let file = try NewFile(from: &reader)
-        let content = try ObjectContent(from: &reader)
-        guard content.allows(size: file.size) else {
-            throw .invalid(field: "file content", offset: at)
-        }
-        self.init(file, content, to: path)
-    }
-}
-
-extension PutFiles.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(tag: 99) { $0.writeMessages(self.files) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        guard try reader.read(UInt8.self) == 99 else { throw reader.unknownOutcome }
-        self.files = try reader.readMessages(
-            field: "files", limit: CatalogLimits.filesPerCommand)
-    }
-}
-
-extension PutFiles.FileOutcome: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .stored(let file):
-            writer.write(tag: 5) {
-                $0.write(file.number.rawValue)
-                $0.write(file.name)
-                $0.write(file.change.rawValue)
-                $0.write(file.folder.rawValue)
-                $0.write(file.time)
-            }
-        case .refused(let refusal): writer.write(tag: 2) { $0.write(refusal.rawValue) }
-        case .bucketReplaced: writer.write(UInt8(3))
-        case .chunkMarkedForDeletion(let name): writer.write(tag: 4) { $0.write(name) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let tag = try reader.read(UInt8.self)
-        switch tag {
-        case 1, 5:
-            let number = ItemNumber(rawValue: try reader.read())
-            let name = try ItemName(from: &reader)
-            var file = PutFiles.Stored(number, name, VersionID(rawValue: try reader.read()))
-            // Tag 1 is the former layout, which ends here.
-            if tag == 5 {
-                file.folder = ItemNumber(rawValue: try reader.read())
-                file.time = try reader.readTimestamp()
-            }
-            self = .stored(file)
-        case 2:
-            guard let refusal = DriveRefusal(rawValue: try reader.read()) else {
-                throw .invalid(field: "refusal", offset: at)
-            }
-            self = .refused(refusal)
-        case 3: self = .bucketReplaced
-        case 4: self = .chunkMarkedForDeletion(try ChunkName(from: &reader))
-        default: throw .invalid(field: "file outcome", offset: at)
         }
     }
 }

@@ -4,31 +4,24 @@ import Wire
 
 /// A `PutFile` by an editor that also does what WebDAV would otherwise look up first: it checks the
 /// client's conditions, keeps the file's properties, and reports whether it replaced a file.
-package struct SaveFile: DriveCommand {
+@Wire package struct SaveFile: DriveCommand {
     package static let rules = CommandRules(
         tag: 203, scope: .dataGroups, proposer: .edge, grows: true)
 
     /// The name of the user metadata that holds a file's WebDAV properties.
     package static let propertiesHeader = "dav-properties"
 
-    package let put: PutFile
-    package let conditions: Conditions
+    @Label("_") package let put: PutFile
+    @Label("if") package let conditions: Conditions
 
     /// What must hold, or the command is refused as `changed`.
-    package struct Conditions: Equatable, Sendable {
+    @Wire package struct Conditions: WireMessage, Equatable {
         /// Whether an existing file must have the very spelling that the path has.
         package var isCaseSensitive = false
         /// The stamp that the file must have.
         package var stamp: FileStamp?
         /// A lock that must cover the path.
         package var lock: LockToken?
-
-        package init() {}
-    }
-
-    package init(_ put: PutFile, if conditions: Conditions) {
-        self.put = put
-        self.conditions = conditions
     }
 
     package typealias Outcome = DriveOutcome
@@ -71,17 +64,11 @@ package struct SaveFile: DriveCommand {
 }
 
 /// Identifies a file with its content and modification time. Moving the file doesn't change it.
-package struct FileStamp: Equatable, Sendable {
+@Wire package struct FileStamp: WireMessage, Equatable {
     package let item: ItemNumber
     package let version: VersionID
     /// See `FileDetails.modifiedNanoseconds`.
     package let modifiedMilliseconds: Int64?
-
-    package init(item: ItemNumber, version: VersionID, modifiedMilliseconds: Int64?) {
-        self.item = item
-        self.version = version
-        self.modifiedMilliseconds = modifiedMilliseconds
-    }
 }
 
 extension Item {
@@ -92,38 +79,5 @@ extension Item {
                 item: self.number, version: file.head.version,
                 modifiedMilliseconds: file.details.modifiedNanoseconds.map { $0 / 1_000_000 })
         }
-    }
-}
-
-extension FileStamp: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.item.rawValue)
-        writer.write(self.version.rawValue)
-        writer.writeOptional(self.modifiedMilliseconds) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.item = ItemNumber(rawValue: try reader.read())
-        self.version = VersionID(rawValue: try reader.read())
-        self.modifiedMilliseconds = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.read()
-        }
-    }
-}
-
-extension SaveFile: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.conditions.isCaseSensitive)
-        writer.writeOptionalMessage(self.conditions.stamp)
-        writer.writeOptionalMessage(self.conditions.lock)
-        writer.write(self.put)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        var conditions = Conditions()
-        conditions.isCaseSensitive = try reader.readBool()
-        conditions.stamp = try reader.readOptionalMessage()
-        conditions.lock = try reader.readOptionalMessage()
-        self.init(try PutFile(from: &reader), if: conditions)
     }
 }

@@ -4,7 +4,7 @@ import Wire
 
 /// Replaces a file's attributes and modification time, or its executable bit, without creating a
 /// new version.
-package struct SetFileMetadata: DriveCommand {
+@Wire package struct SetFileMetadata: DriveCommand {
     package static let rules = CommandRules(
         tag: 92, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -68,30 +68,5 @@ package struct SetFileMetadata: DriveCommand {
         let folders = tree.propagate(found.folders, FolderDelta())
         return try tree.report(
             changed, in: folders, for: self.subject, as: .changed, [.changed: "metadata"])
-    }
-}
-
-extension SetFileMetadata: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.attributes)
-        writer.writeOptional(self.modifiedNanoseconds) { $0.write($1) }
-        writer.write(self.precondition)
-        if let isExecutable { writer.write(isExecutable) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        self.init(
-            path, in: drive, by: subject, attributes: try ObjectAttributes(from: &reader),
-            modifiedNanoseconds: try reader.readOptional { (reader) throws(FormatError) in
-                try reader.read()
-            },
-            precondition: try ItemPrecondition(from: &reader))
-        if reader.remaining > 0 { self.isExecutable = try reader.readBool() }
     }
 }

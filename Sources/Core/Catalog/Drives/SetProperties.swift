@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Replaces a folder's client-defined properties.
-package struct SetProperties: DriveCommand {
+@Wire package struct SetProperties: DriveCommand {
     package static let rules = CommandRules(
         tag: 88, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -11,7 +11,7 @@ package struct SetProperties: DriveCommand {
     package let subject: Subject
     package let path: ItemPath
     /// At most `CatalogLimits.folderPropertyBytes` bytes. An empty value removes the properties.
-    package let properties: [UInt8]
+    @Limit(CatalogLimits.folderPropertyBytes) package let properties: [UInt8]
     package let precondition: ItemPrecondition
 
     package init(
@@ -45,26 +45,5 @@ package struct SetProperties: DriveCommand {
         let folders = tree.propagate(found.folders, FolderDelta())
         return try tree.report(
             changed, in: folders, for: self.subject, as: .changed, [.changed: "properties"])
-    }
-}
-
-extension SetProperties: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.writeBytes(self.properties)
-        writer.write(self.precondition)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        let properties = Array(
-            try reader.readBytes(field: "properties", limit: CatalogLimits.folderPropertyBytes))
-        self.init(
-            properties, of: path, in: drive, by: subject,
-            precondition: try ItemPrecondition(from: &reader))
     }
 }

@@ -3,15 +3,14 @@ import Primitives
 import Wire
 
 /// Returns one page of a drive's trash, most recently deleted first.
-package struct TrashQuery: Query {
-    package static let rules = QueryRules(tag: 66, answerTag: 66, mayAnswerFromMemory: false)
+@Wire package struct TrashQuery: Query {
+    package static let rules = QueryRules(tag: 66, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     /// The previous page's `next`, or `nil` for the first page.
     package let after: TrashPosition?
-    /// At most `CatalogLimits.listPage`.
-    package let limit: Int
+    @Limit(CatalogLimits.listPage) package let limit: Int
 
     package init(
         of drive: BucketName, for subject: some SubjectConvertible, after: TrashPosition? = nil,
@@ -63,41 +62,7 @@ package struct TrashQuery: Query {
 package typealias TrashPage = Page<LocatedItem, TrashPosition>
 
 /// A pagination cursor in the trash.
-package struct TrashPosition: Equatable, Sendable {
+@Wire package struct TrashPosition: WireMessage, Equatable {
     package let deleted: Timestamp
     package let item: ItemNumber
-
-    package init(deleted: Timestamp, item: ItemNumber) {
-        self.deleted = deleted
-        self.item = item
-    }
-}
-
-extension TrashQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.writeOptionalMessage(self.after)
-        writer.write(UInt32(self.limit))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        self.init(
-            of: drive, for: subject, after: try reader.readOptionalMessage(),
-            limit: try reader.readPageLimit(CatalogLimits.listPage))
-    }
-}
-
-extension TrashPosition: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.deleted)
-        writer.write(self.item.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            deleted: try reader.readTimestamp(), item: ItemNumber(rawValue: try reader.read()))
-    }
 }

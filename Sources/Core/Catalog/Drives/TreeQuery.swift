@@ -4,16 +4,15 @@ import Wire
 
 /// Returns one page of everything below a folder, depth first, with each folder before its
 /// contents.
-package struct TreeQuery: Query {
-    package static let rules = QueryRules(tag: 216, answerTag: 216, mayAnswerFromMemory: false)
+@Wire package struct TreeQuery: Query {
+    package static let rules = QueryRules(tag: 216, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     package let folder: ItemPath
     /// The previous page's `next`, or empty for the first page.
-    package let start: [TreePosition]
-    /// At most `CatalogLimits.itemPage`.
-    package let limit: Int
+    @Limit(CatalogLimits.itemDepth) package let start: [TreePosition]
+    @Limit(CatalogLimits.itemPage) package let limit: Int
 
     package init(
         below folder: ItemPath, in drive: BucketName, for subject: some SubjectConvertible,
@@ -48,21 +47,21 @@ package struct TreeQuery: Query {
 }
 
 /// One page of a `TreeQuery`.
-package struct TreePage: Equatable, Sendable {
+@Wire package struct TreePage: WireMessage, Equatable {
     package let folder: LocatedItem
     package let items: Page<Item, WalkCursor<TreePosition>>
     /// The folders that the previous page ended in, and whose remaining contents are skipped
     /// because they or an ancestor have since been moved or deleted.
-    package let interrupted: [ItemNumber]
+    @Limit(CatalogLimits.itemDepth) package let interrupted: [ItemNumber]
     /// The start of the next page, or empty if this is the last one.
     package var next: [TreePosition] { self.items.next?.positions ?? [] }
 }
 
 /// The position of a `TreeWalk` in one folder.
-package struct TreePosition: Equatable, Sendable {
+@Wire package struct TreePosition: WireMessage, Equatable {
     package let folder: ItemNumber
     /// The `ItemName.key` of the last child visited, or `nil` if there is none yet.
-    fileprivate var after: [UInt8]?
+    @Limit(CatalogLimits.itemKeyBytes.upperBound) fileprivate var after: [UInt8]?
 }
 
 /// A depth-first walk over the items below a folder, which can be resumed from its positions.
@@ -109,56 +108,5 @@ struct TreeWalk {
         let cursor = self.drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         if let after = position.after { cursor.seek(prefix + after + [0]) }
         return cursor
-    }
-}
-
-extension TreeQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.folder)
-        writer.writeMessages(self.start)
-        writer.write(UInt32(self.limit))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        self.init(
-            below: try ItemPath(from: &reader), in: drive, for: subject,
-            start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth),
-            limit: try reader.readPageLimit(CatalogLimits.itemPage))
-    }
-}
-
-extension TreePage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.folder)
-        writer.write(self.items)
-        writer.writeArray(self.interrupted) { $0.write($1.rawValue) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.folder = try LocatedItem(from: &reader)
-        self.items = try Page(from: &reader)
-        self.interrupted = try reader.readArray(field: "folders", limit: CatalogLimits.itemDepth) {
-            (reader) throws(FormatError) in ItemNumber(rawValue: try reader.read())
-        }
-    }
-}
-
-extension TreePosition: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.folder.rawValue)
-        writer.writeOptional(self.after) { $0.writeBytes($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.folder = ItemNumber(rawValue: try reader.read())
-        self.after = try reader.readOptional { (reader) throws(FormatError) in
-            Array(
-                try reader.readBytes(
-                    field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound))
-        }
     }
 }

@@ -4,8 +4,8 @@ import Wire
 
 /// Checks permission, destination, locks and quota before a file's content is uploaded. `PutFile`
 /// checks them again.
-package struct UploadPreflightQuery: Query {
-    package static let rules = QueryRules(tag: 79, answerTag: 79, mayAnswerFromMemory: true)
+@Wire package struct UploadPreflightQuery: Query {
+    package static let rules = QueryRules(tag: 79, mayAnswerFromMemory: true)
 
     package let drive: BucketName
     package let subject: Subject
@@ -63,46 +63,7 @@ package struct UploadPreflightQuery: Query {
 }
 
 /// The result of an `UploadPreflightQuery`.
-package struct UploadPreflight: Equatable, Sendable {
+@Wire package struct UploadPreflight: WireMessage, Equatable {
     /// Why the file would be refused, or `nil` if it would be accepted.
     package let refusal: DriveRefusal?
-}
-
-extension UploadPreflightQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.sizeBytes)
-        writer.writeOptional(self.now) { $0.write($1) }
-        writer.writeOptionalMessage(self.precondition)
-        writer.write(self.createsParents)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        self.init(for: try reader.read(), at: path, in: drive, by: subject)
-        self.now = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.readTimestamp()
-        }
-        self.precondition = try reader.readOptionalMessage()
-        self.createsParents = try reader.readBool()
-    }
-}
-
-extension UploadPreflight: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.refusal?.rawValue ?? 0)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let refusal = try reader.read(UInt8.self)
-        guard refusal == 0 || DriveRefusal(rawValue: refusal) != nil else {
-            throw .invalid(field: "refusal", offset: at)
-        }
-        self.init(refusal: DriveRefusal(rawValue: refusal))
-    }
 }

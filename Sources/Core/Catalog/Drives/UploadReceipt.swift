@@ -7,7 +7,7 @@ import Wire
 ///
 /// The file's own row can't answer them: it has another name if the requested one was taken, and
 /// an uploader must learn neither that nor what has happened to the file since.
-package struct UploadReceipt: Equatable, Sendable {
+@Wire package struct UploadReceipt: WireMessage, Equatable {
     package static let lifetime: Duration = .seconds(60)
 
     /// The file as it was stored, under the requested name.
@@ -53,8 +53,8 @@ extension PutFile {
 
 /// Looks up the subject's own receipt for a name in a folder to which they may still add files.
 /// The caller checks its expiry, because a group's time doesn't advance while the group is idle.
-package struct UploadReceiptQuery: Query {
-    package static let rules = QueryRules(tag: 207, answerTag: 207, mayAnswerFromMemory: true)
+@Wire package struct UploadReceiptQuery: Query {
+    package static let rules = QueryRules(tag: 207, mayAnswerFromMemory: true)
 
     package let name: ItemName
     package let folder: DriveItem
@@ -78,35 +78,5 @@ package struct UploadReceiptQuery: Query {
         let items = try drive.find(ItemPath(from: self.folder.number)).items
         let rights = try drive.rights(of: self.subject, to: items, ownedBy: owner)
         return rights?.mayAdd == true ? .found(receipt) : .absent
-    }
-}
-
-extension UploadReceipt: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.expires)
-        writer.write(self.file)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.expires = try reader.readTimestamp()
-        self.file = try LocatedItem(from: &reader)
-    }
-}
-
-extension UploadReceiptQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-        writer.write(self.folder)
-        writer.write(self.subject)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let name = try ItemName(from: &reader)
-        let folder = try DriveItem(from: &reader)
-        self.init(of: name, in: folder, for: try Subject(from: &reader))
     }
 }

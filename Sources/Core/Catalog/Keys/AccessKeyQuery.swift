@@ -3,15 +3,10 @@ import Primitives
 import Wire
 
 /// Returns an access key.
-package struct AccessKeyQuery: Query {
-    package static let rules = QueryRules(
-        tag: 6, answerTag: 9, mayAnswerFromMemory: true)
+@Wire package struct AccessKeyQuery: Query {
+    package static let rules = QueryRules(tag: 6, mayAnswerFromMemory: true)
 
-    package let id: AccessKeyID
-
-    package init(_ id: AccessKeyID) {
-        self.id = id
-    }
+    @Label("_") package let id: AccessKeyID
 
     package var slot: Slot? { self.id.slot }
 
@@ -23,15 +18,5 @@ package struct AccessKeyQuery: Query {
 
     package static func withoutSecrets(_ answer: AccessKey) -> AccessKey {
         answer.withoutSecret
-    }
-}
-
-extension AccessKeyQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.id)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try AccessKeyID(from: &reader))
     }
 }

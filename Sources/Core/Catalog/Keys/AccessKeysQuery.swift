@@ -3,15 +3,10 @@ import Primitives
 import Wire
 
 /// Returns one page of the group's access keys.
-package struct AccessKeysQuery: Query {
-    package static let rules = QueryRules(
-        tag: 144, answerTag: 144, mayAnswerFromMemory: false)
+@Wire package struct AccessKeysQuery: Query {
+    package static let rules = QueryRules(tag: 144, mayAnswerFromMemory: false)
 
-    package let list: ListAccessKeys
-
-    package init(_ list: ListAccessKeys) {
-        self.list = list
-    }
+    @Label("_") package let list: ListAccessKeys
 
     package func answer(
         from view: CatalogView
@@ -21,16 +16,6 @@ package struct AccessKeysQuery: Query {
 
     package static func withoutSecrets(_ answer: AccessKeyPage) -> AccessKeyPage {
         answer.map(\.withoutSecret)
-    }
-}
-
-extension AccessKeysQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.list)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try ListAccessKeys(from: &reader))
     }
 }
 

@@ -3,12 +3,11 @@ import Primitives
 import Wire
 
 /// Adds a key for signing links, if its ID is available.
-package struct AddLinkKey: Command {
+@Wire package struct AddLinkKey: Command {
     package static let rules = CommandRules(
         tag: 38, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
-    package let key: LinkKey
-    package init(_ key: LinkKey) { self.key = key }
+    @Label("_") package let key: LinkKey
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case linkKeyAdded = 74
@@ -30,13 +29,5 @@ package struct AddLinkKey: Command {
         entry.put(CatalogFamilies.rows, CatalogKeys.linkKey(self.key.id), self.key.row)
         try entry.secrets.count(envelope, isAdded: true)
         return .linkKeyAdded
-    }
-}
-
-extension AddLinkKey: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.key) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try LinkKey(from: &reader))
     }
 }

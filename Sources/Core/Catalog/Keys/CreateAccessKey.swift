@@ -3,12 +3,11 @@ import Primitives
 import Wire
 
 /// Creates an access key, if its ID is available.
-package struct CreateAccessKey: Command {
+@Wire package struct CreateAccessKey: Command {
     package static let rules = CommandRules(
         tag: 8, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
-    package let key: AccessKey
-    package init(_ key: AccessKey) { self.key = key }
+    @Label("_") package let key: AccessKey
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case accessKeyCreated = 27
@@ -33,13 +32,5 @@ package struct CreateAccessKey: Command {
         entry.put(CatalogFamilies.rows, CatalogKeys.accessKey(self.key.id), self.key.row)
         try entry.secrets.count(envelope, isAdded: true)
         return .accessKeyCreated
-    }
-}
-
-extension CreateAccessKey: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.key) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try AccessKey(from: &reader))
     }
 }

@@ -3,12 +3,11 @@ import Primitives
 import Wire
 
 /// Deletes an access key, if it exists.
-package struct DeleteAccessKey: Command {
+@Wire package struct DeleteAccessKey: Command {
     package static let rules = CommandRules(
         tag: 9, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let id: AccessKeyID
-    package init(_ id: AccessKeyID) { self.id = id }
+    @Label("_") package let id: AccessKeyID
 
     package enum Outcome: UInt8, CommandOutcome {
         case accessKeyDeleted = 29
@@ -22,13 +21,5 @@ package struct DeleteAccessKey: Command {
         }
         entry.delete(CatalogFamilies.rows, CatalogKeys.accessKey(self.id))
         return .accessKeyDeleted
-    }
-}
-
-extension DeleteAccessKey: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.id) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try AccessKeyID(from: &reader))
     }
 }

@@ -3,17 +3,12 @@ import Primitives
 import Wire
 
 /// Deletes an access key if it belongs to `owner`, which lets users revoke their own keys.
-package struct DeleteOwnAccessKey: Command {
+@Wire package struct DeleteOwnAccessKey: Command {
     package static let rules = CommandRules(
         tag: 10, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let id: AccessKeyID
-    package let owner: OwnerID
-
-    package init(_ id: AccessKeyID, of owner: OwnerID) {
-        self.id = id
-        self.owner = owner
-    }
+    @Label("_") package let id: AccessKeyID
+    @Label("of") package let owner: OwnerID
 
     package enum Outcome: UInt8, CommandOutcome {
         case accessKeyDeleted = 29
@@ -30,17 +25,5 @@ package struct DeleteOwnAccessKey: Command {
         }
         _ = try DeleteAccessKey(self.id).apply(to: entry)
         return .accessKeyDeleted
-    }
-}
-
-extension DeleteOwnAccessKey: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.id)
-        writer.write(self.owner)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let id = try AccessKeyID(from: &reader)
-        self.init(id, of: try OwnerID(from: &reader))
     }
 }

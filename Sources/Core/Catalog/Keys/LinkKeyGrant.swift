@@ -3,23 +3,27 @@ import Wire
 
 /// The scope of links signed with an owner-supplied key, of which the cluster has only the public
 /// half.
-package struct LinkKeyGrant: Equatable, Sendable {
+@Wire package struct LinkKeyGrant: WireMessage, Equatable {
     /// The owner whose buckets the links may access.
     package let owner: OwnerID
     /// The allowed prefixes, such as `bucket/` or `bucket/folder/`. An empty list allows all of the
     /// owner's objects.
+    @Limit(CatalogLimits.linkKeyPrefixes, CatalogLimits.linkKeyPrefixBytes)
     package let prefixes: [String]
     /// Whether SHA-1 signatures are refused.
     package let onlySHA256: Bool
 
     /// Returns `nil` if there are too many prefixes or one is malformed.
     package init?(owner: OwnerID, prefixes: [String] = [], onlySHA256: Bool = false) {
-        guard prefixes.count <= CatalogLimits.linkKeyPrefixes,
-            prefixes.allSatisfy(Self.isPrefix)
-        else { return nil }
         self.owner = owner
         self.prefixes = prefixes
         self.onlySHA256 = onlySHA256
+        guard self.isWellFormed else { return nil }
+    }
+
+    private var isWellFormed: Bool {
+        self.prefixes.count <= CatalogLimits.linkKeyPrefixes
+            && self.prefixes.allSatisfy(Self.isPrefix)
     }
 
     private static func isPrefix(_ text: String) -> Bool {
@@ -31,28 +35,5 @@ package struct LinkKeyGrant: Equatable, Sendable {
     /// Returns whether the prefixes cover an object, given as decoded `bucket/key`.
     package func covers(_ name: [UInt8]) -> Bool {
         self.prefixes.isEmpty || self.prefixes.contains { name.starts(with: $0.utf8) }
-    }
-}
-
-extension LinkKeyGrant: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.owner)
-        writer.writeArray(self.prefixes) { $0.writeString($1) }
-        writer.write(self.onlySHA256)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let owner = try OwnerID(from: &reader)
-        let prefixes = try reader.readArray(
-            field: "prefixes", limit: CatalogLimits.linkKeyPrefixes
-        ) { (reader) throws(FormatError) in
-            try reader.readString(field: "prefix", limit: CatalogLimits.linkKeyPrefixBytes)
-        }
-        let onlySHA256 = try reader.readBool(field: "only SHA-256")
-        guard let grant = Self(owner: owner, prefixes: prefixes, onlySHA256: onlySHA256) else {
-            throw .invalid(field: "link key grant", offset: at)
-        }
-        self = grant
     }
 }

@@ -3,11 +3,8 @@ import Primitives
 import Wire
 
 /// Returns all keys for signing links.
-package struct LinkKeysQuery: Query {
-    package static let rules = QueryRules(
-        tag: 36, answerTag: 37, mayAnswerFromMemory: false)
-
-    package init() {}
+@Wire package struct LinkKeysQuery: Query {
+    package static let rules = QueryRules(tag: 36, mayAnswerFromMemory: false)
 
     package func answer(
         from view: CatalogView
@@ -17,24 +14,5 @@ package struct LinkKeysQuery: Query {
 
     package static func withoutSecrets(_ answer: [LinkKey]) -> [LinkKey] {
         answer.map(\.withoutPrivateKey)
-    }
-
-    package static func write(_ answer: [LinkKey], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(
-        from reader: inout ByteReader
-    ) throws(FormatError) -> [LinkKey] {
-        try reader.readMessages(field: "link keys", limit: CatalogLimits.linkKeys)
-    }
-}
-
-extension LinkKeysQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init()
     }
 }

@@ -7,18 +7,13 @@ import Wire
 ///
 /// The command is refused if slots are moving or have moved since the table was read, because a
 /// secret could have moved from a group checked later to one checked earlier.
-package struct RetireMasterKey: Command {
+@Wire package struct RetireMasterKey: Command {
     package static let rules = CommandRules(
         tag: 194, scope: .systemGroup, proposer: .leader, isIdempotent: true)
 
     package let key: MasterKeyID
     /// The version of the group table that the proposer read, or 0 if there was none.
     package let tableVersion: UInt64
-
-    package init(key: MasterKeyID, tableVersion: UInt64) {
-        self.key = key
-        self.tableVersion = tableVersion
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case masterKeyRetired = 196
@@ -42,16 +37,5 @@ package struct RetireMasterKey: Command {
         keys.retired.append(self.key)
         entry.secrets.setMasterKeys(keys)
         return .masterKeyRetired
-    }
-}
-
-extension RetireMasterKey: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeRaw(self.key.bytes)
-        writer.write(self.tableVersion)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(key: try reader.readMasterKeyID(), tableVersion: try reader.read())
     }
 }

@@ -3,17 +3,12 @@ import Primitives
 import Wire
 
 /// Revokes one signed link to a bucket.
-package struct RevokeLink: Command {
+@Wire package struct RevokeLink: Command {
     package static let rules = CommandRules(
         tag: 96, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let bucket: BucketName
     package let link: RevokedLink
-
-    package init(bucket: BucketName, link: RevokedLink) {
-        self.bucket = bucket
-        self.link = link
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         /// The link is on the revocation list, or has already expired.
@@ -47,17 +42,5 @@ package struct RevokeLink: Command {
         entry.setBucket(self.bucket, bucket.with(links: links))
         entry.invalidateAccess(to: self.bucket)
         return .linkRevoked
-    }
-}
-
-extension RevokeLink: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.link)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            bucket: try BucketName(from: &reader), link: try RevokedLink(from: &reader))
     }
 }

@@ -3,7 +3,7 @@ import Wire
 
 /// A write lock on a file or folder (RFC 4918 §6). It blocks every change whose subject isn't the
 /// holder presenting the token. It never blocks reading, sharing or revoking.
-package struct Lock: Equatable, Sendable {
+@Wire package struct Lock: WireMessage, Equatable {
     package let token: LockToken
     package let item: ItemNumber
     package let holder: UserName
@@ -17,23 +17,17 @@ package struct Lock: Equatable, Sendable {
     var lifespan: Lifespan { Lifespan(start: self.refreshed, end: self.expires) }
 
     /// What a client chooses about a new lock.
-    package struct Terms: Equatable, Sendable {
+    @Wire package struct Terms: WireMessage, Equatable {
         /// Whether the lock also covers the item's descendants.
-        package let isDeep: Bool
-        package let isShared: Bool
+        package private(set) var isDeep = false
+        package private(set) var isShared = false
         /// The client's description of itself, opaque to the catalog. At most
         /// `CatalogLimits.lockOwnerBytes`.
-        package let owner: String
-
-        package init(isDeep: Bool = false, isShared: Bool = false, owner: String = "") {
-            self.isDeep = isDeep
-            self.isShared = isShared
-            self.owner = owner
-        }
+        @Limit(CatalogLimits.lockOwnerBytes) package private(set) var owner = ""
     }
 
     /// The reason why a holder may edit the locked item.
-    struct Basis: Equatable, Sendable {
+    @Wire struct Basis: WireMessage, Equatable {
         /// The holder or one of their teams.
         let principal: UserName
         /// The item on which the principal has a grant, or `.none` if they own the drive.
@@ -71,42 +65,5 @@ extension LockToken: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.bytes = Array(try reader.readRaw(Self.sizeBytes))
-    }
-}
-
-extension Lock.Terms: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.isDeep)
-        writer.write(self.isShared)
-        writer.writeString(self.owner)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            isDeep: try reader.readBool(), isShared: try reader.readBool(),
-            owner: try reader.readString(field: "owner", limit: CatalogLimits.lockOwnerBytes))
-    }
-}
-
-extension Lock: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.token)
-        writer.write(self.item.rawValue)
-        writer.write(self.holder)
-        writer.write(self.terms)
-        writer.write(self.refreshed)
-        writer.write(self.expires)
-        writer.write(self.basis.principal)
-        writer.write(self.basis.grantedOn.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            token: try LockToken(from: &reader), item: ItemNumber(rawValue: try reader.read()),
-            holder: try UserName(from: &reader), terms: try Terms(from: &reader),
-            refreshed: try reader.readTimestamp(), expires: try reader.readTimestamp(),
-            basis: Basis(
-                principal: try UserName(from: &reader),
-                grantedOn: ItemNumber(rawValue: try reader.read())))
     }
 }

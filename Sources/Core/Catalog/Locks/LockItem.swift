@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates or refreshes a lock (RFC 4918 §9.10).
-package struct LockItem: SubjectCommand {
+@Wire package struct LockItem: SubjectCommand {
     package static let rules = CommandRules(tag: 200, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
@@ -14,10 +14,10 @@ package struct LockItem: SubjectCommand {
     package let seconds: UInt32
 
     /// Which lock the subject wants.
-    package enum Request: Equatable, Sendable {
-        case new(LockToken, Lock.Terms)
+    @Wire package enum Request: WireMessage, Equatable {
+        @Tag(1) case new(LockToken, Lock.Terms)
         /// A lock that covers the item, and whose token the subject presents.
-        case refresh
+        @Tag(0) case refresh
     }
 
     package init(
@@ -31,28 +31,9 @@ package struct LockItem: SubjectCommand {
         self.seconds = seconds
     }
 
-    package enum Outcome: CommandOutcome {
-        case lockGranted(Lock)
-        case driveRefused(DriveRefusal)
-
-        package func encode(into writer: inout ByteWriter) {
-            switch self {
-            case .lockGranted(let lock): writer.write(tag: 200) { $0.write(lock) }
-            case .driveRefused(let refusal): writer.write(tag: 85) { $0.write(refusal.rawValue) }
-            }
-        }
-
-        package init(from reader: inout ByteReader) throws(FormatError) {
-            switch try reader.read(UInt8.self) {
-            case 200: self = .lockGranted(try Lock(from: &reader))
-            case 85:
-                guard let refusal = DriveRefusal(rawValue: try reader.read()) else {
-                    throw reader.unknownOutcome
-                }
-                self = .driveRefused(refusal)
-            default: throw reader.unknownOutcome
-            }
-        }
+    @Wire package enum Outcome: CommandOutcome {
+        @Tag(200) case lockGranted(Lock)
+        @Tag(85) case driveRefused(DriveRefusal)
     }
 
     package var slot: Slot? { self.drive.slot }
@@ -97,31 +78,5 @@ package struct LockItem: SubjectCommand {
             locks.filter { $0.token != token } + [lock]
         }
         return .lockGranted(lock)
-    }
-}
-
-extension LockItem: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.seconds)
-        writer.write(self.request != .refresh)
-        if case .new(let token, let terms) = self.request {
-            writer.write(token)
-            writer.write(terms)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.drive = try BucketName(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.path = try ItemPath(from: &reader)
-        self.seconds = try reader.read()
-        if try reader.readBool() {
-            self.request = .new(try LockToken(from: &reader), try Lock.Terms(from: &reader))
-        } else {
-            self.request = .refresh
-        }
     }
 }

@@ -27,22 +27,8 @@ enum LockRows: SlotRowKind {
 }
 
 /// The locks on one item: one exclusive lock, or several shared ones. Some may have expired.
-struct ItemLocks {
-    let locks: [Lock]
-}
-
-extension ItemLocks: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.writeMessages(self.locks)
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.locks = try reader.readMessages(field: "locks", limit: CatalogLimits.locksPerItem)
-    }
+@Wire struct ItemLocks: WireMessage {
+    @Limit(CatalogLimits.locksPerItem) let locks: [Lock]
 }
 
 extension CatalogKeys {

@@ -3,8 +3,8 @@ import Primitives
 import Wire
 
 /// Returns the locks that cover an item or are on its descendants.
-package struct LocksQuery: Query {
-    package static let rules = QueryRules(tag: 200, answerTag: 200, mayAnswerFromMemory: false)
+@Wire package struct LocksQuery: Query {
+    package static let rules = QueryRules(tag: 200, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
@@ -44,48 +44,14 @@ package struct LocksQuery: Query {
 }
 
 /// The result of a `LocksQuery`.
-package struct FoundLocks: Equatable, Sendable {
+@Wire package struct FoundLocks: WireMessage, Equatable {
     package let place: LocatedItem
     /// The locks on the item, and the deep locks on its ancestors, which the subject may not see.
-    package let covering: [Lock]
+    @Limit(CatalogLimits.locksPerDrive) package let covering: [Lock]
     /// The locks on the item's descendants.
-    package let below: [Lock]
+    @Limit(CatalogLimits.locksPerDrive) package let below: [Lock]
     /// Whether the locks let the subject change the item, or add a child to it.
     package let allowsChanging: Bool
     /// Whether the locks let the subject move or delete the item.
     package let allowsRemoving: Bool
-}
-
-extension LocksQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.now)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.drive = try BucketName(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.path = try ItemPath(from: &reader)
-        self.now = try reader.readTimestamp()
-    }
-}
-
-extension FoundLocks: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.place)
-        writer.writeMessages(self.covering)
-        writer.writeMessages(self.below)
-        writer.write(self.allowsChanging)
-        writer.write(self.allowsRemoving)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.place = try LocatedItem(from: &reader)
-        self.covering = try reader.readMessages(field: "locks", limit: CatalogLimits.locksPerDrive)
-        self.below = try reader.readMessages(field: "locks", limit: CatalogLimits.locksPerDrive)
-        self.allowsChanging = try reader.readBool()
-        self.allowsRemoving = try reader.readBool()
-    }
 }

@@ -4,7 +4,7 @@ import Wire
 
 /// Releases a lock that covers an item (RFC 4918 §9.11). A manager of the locked item may break
 /// another user's lock, which is audited.
-package struct UnlockItem: DriveCommand {
+@Wire package struct UnlockItem: DriveCommand {
     package static let rules = CommandRules(tag: 201, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
@@ -51,21 +51,5 @@ package struct UnlockItem: DriveCommand {
             locks.filter { $0.token != self.token }
         }
         return try tree.report(item, in: found.folders, for: self.subject, as: nil)
-    }
-}
-
-extension UnlockItem: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.token)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.drive = try BucketName(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.path = try ItemPath(from: &reader)
-        self.token = try LockToken(from: &reader)
     }
 }

@@ -3,24 +3,12 @@ import Primitives
 import Wire
 
 /// Returns the group's applied position.
-package struct AppliedQuery: Query {
-    package static let rules = QueryRules(
-        tag: 9, answerTag: 12, mayAnswerFromMemory: true)
-
-    package init() {}
+@Wire package struct AppliedQuery: Query {
+    package static let rules = QueryRules(tag: 9, mayAnswerFromMemory: true)
 
     package func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<AppliedPosition> {
         .found(try view.applied() ?? .start)
-    }
-}
-
-extension AppliedQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init()
     }
 }

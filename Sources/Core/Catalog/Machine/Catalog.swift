@@ -99,15 +99,7 @@ package struct Catalog: Sendable {
         payload: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
         var entry = RowEntry(time: AppliedPosition.start.time, batch: WriteBatch())
-        if payload.first == CommandEntry.formatVersion {
-            let old = try Self.decode(CommandEntry.self, payload, at: index)
-            entry = try self.evaluate(
-                [old.commands], at: index, clock: ClockReading(steady: old.timestamp),
-                reading: reader
-            ).entry
-        } else if !payload.isEmpty {
-            entry = try Self.decode(RowEntry.self, payload, at: index)
-        }
+        if !payload.isEmpty { entry = try Self.decode(payload, at: index) }
         return try Applied(entry, at: index, term: term, reading: reader)
     }
 
@@ -127,13 +119,11 @@ package struct Catalog: Sendable {
     /// Returns the writes of an entry that isn't applied yet, without reading the state. They set
     /// the log time, but not the digest.
     ///
-    /// - Returns: `nil` for a `CommandEntry`, whose writes are unknown until it is applied.
     /// - Throws: `StoreError.corrupt` if the payload can't be decoded.
     package static func pendingWrites(
         of payload: [UInt8], at index: LogIndex, term: Term
-    ) throws(StoreError) -> WriteBatch? {
-        guard payload.first != CommandEntry.formatVersion else { return nil }
-        let entry = try Self.decode(RowEntry.self, payload, at: index)
+    ) throws(StoreError) -> WriteBatch {
+        let entry = try Self.decode(payload, at: index)
         let position = AppliedPosition(index: index, term: term, time: entry.time, digest: 0)
         var batch = entry.batch
         batch.put(CatalogFamilies.rows, CatalogKeys.applied, position.row)
@@ -141,10 +131,10 @@ package struct Catalog: Sendable {
     }
 
     /// Skipping an unknown entry would make the replica diverge, so that is an error.
-    private static func decode<Payload: WireMessage>(
-        _ type: Payload.Type, _ payload: [UInt8], at index: LogIndex
-    ) throws(StoreError) -> Payload {
-        do throws(FormatError) { return try Payload(decoding: payload) } catch {
+    private static func decode(
+        _ payload: [UInt8], at index: LogIndex
+    ) throws(StoreError) -> RowEntry {
+        do throws(FormatError) { return try RowEntry(decoding: payload) } catch {
             throw .corrupt("this release cannot read log entry \(index): \(error)")
         }
     }

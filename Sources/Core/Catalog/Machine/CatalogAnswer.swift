@@ -2,16 +2,16 @@ import Primitives
 import Wire
 
 /// A group's type-erased answer to a query.
-package enum CatalogAnswer: Equatable, Sendable {
-    case found(AnyAnswer)
+@Wire package enum CatalogAnswer: WireMessage, Equatable {
+    @Tag(4) case found(AnyAnswer)
     /// The group doesn't own the slot. The caller should refresh the group table and retry.
-    case slotNotOwned(Epoch)
+    @Tag(1) case slotNotOwned(Epoch)
     /// See `QueryResult`.
-    case absent
-    case noSuchBucket
+    @Tag(2) case absent
+    @Tag(3) case noSuchBucket
 
-    /// Returns the typed result, or `nil` if the group doesn't own the slot or the answer belongs
-    /// to another query type.
+    /// Returns the typed result, or `nil` if the group doesn't own the slot or the answer is
+    /// malformed.
     package func result<Q: Query>(of query: Q.Type) -> QueryResult<Q.Answer>? {
         switch self {
         case .found(let answer): answer.read(as: Q.self).map { .found($0) }
@@ -21,8 +21,8 @@ package enum CatalogAnswer: Equatable, Sendable {
         }
     }
 
-    /// Returns the value that the query found, or `nil` if it found nothing or the answer belongs
-    /// to another query type.
+    /// Returns the value that the query found, or `nil` if it found nothing or the answer is
+    /// malformed.
     package func found<Q: Query>(by query: Q.Type) -> Q.Answer? {
         self.result(of: Q.self)?.found
     }
@@ -38,7 +38,7 @@ package enum CatalogAnswer: Equatable, Sendable {
 
 /// A type-erased answer: either a value read from the local state, or bytes received from another
 /// node.
-package struct AnyAnswer: Sendable {
+package struct AnyAnswer: WireMessage, Equatable {
     private enum Content: Sendable {
         case value(any AnswerValue)
         case bytes(ArraySlice<UInt8>)
@@ -50,21 +50,18 @@ package struct AnyAnswer: Sendable {
         self.content = .value(Value<Q>(answer: answer))
     }
 
-    /// Wraps an encoded answer, including its tag.
-    fileprivate init(received bytes: ArraySlice<UInt8>) { self.content = .bytes(bytes) }
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.content = .bytes(try reader.readBytes(field: "answer"))
+    }
 
-    fileprivate func write(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         switch self.content {
-        case .value(let value): value.write(into: &writer)
-        case .bytes(let bytes): writer.writeRaw(bytes)
+        case .value(let value): writer.writeBytes(value.bytes)
+        case .bytes(let bytes): writer.writeBytes(bytes)
         }
     }
 
-    private var bytes: [UInt8] {
-        var writer = ByteWriter()
-        self.write(into: &writer)
-        return writer.bytes
-    }
+    package static func == (a: Self, b: Self) -> Bool { a.encoded == b.encoded }
 
     fileprivate var withoutSecrets: AnyAnswer {
         switch self.content {
@@ -74,16 +71,13 @@ package struct AnyAnswer: Sendable {
         }
     }
 
-    /// Returns the typed answer, or `nil` if it belongs to another query type or is malformed.
+    /// Returns the typed answer, or `nil` if it is malformed.
     fileprivate func read<Q: Query>(as query: Q.Type) -> Q.Answer? {
         switch self.content {
         case .value(let value): return (value as? Value<Q>)?.answer
         case .bytes(let bytes):
             var reader = ByteReader(bytes)
             do throws(FormatError) {
-                if let tag = Q.rules.answerTag {
-                    guard try reader.read(UInt8.self) == tag else { return nil }
-                }
                 let answer = try Q.readAnswer(from: &reader)
                 try reader.finish()
                 return answer
@@ -92,49 +86,21 @@ package struct AnyAnswer: Sendable {
     }
 }
 
-extension AnyAnswer: Equatable {
-    package static func == (a: Self, b: Self) -> Bool { a.bytes == b.bytes }
-}
-
 private protocol AnswerValue: Sendable {
-    func write(into writer: inout ByteWriter)
+    var bytes: [UInt8] { get }
     var withoutSecrets: AnyAnswer { get }
 }
 
 private struct Value<Q: Query>: AnswerValue {
     let answer: Q.Answer
 
-    func write(into writer: inout ByteWriter) {
-        if let tag = Q.rules.answerTag { writer.write(tag) }
+    var bytes: [UInt8] {
+        var writer = ByteWriter()
         Q.write(self.answer, into: &writer)
+        return writer.bytes
     }
 
     var withoutSecrets: AnyAnswer {
         AnyAnswer(Q.withoutSecrets(self.answer), to: Q.self)
-    }
-}
-
-/// An answer is encoded as a tag followed by fields that fill the rest of the message. Tags never
-/// change.
-extension CatalogAnswer: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .slotNotOwned(let epoch): writer.write(tag: 1) { $0.write(epoch.rawValue) }
-        case .absent: writer.write(UInt8(2))
-        case .noSuchBucket: writer.write(UInt8(3))
-        case .found(let answer): answer.write(into: &writer)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        var answer = reader
-        switch try reader.read(UInt8.self) {
-        case 1: self = .slotNotOwned(Epoch(try reader.read()))
-        case 2: self = .absent
-        case 3: self = .noSuchBucket
-        default:
-            _ = reader.readRest()
-            self = .found(AnyAnswer(received: answer.readRest()))
-        }
     }
 }

@@ -180,7 +180,7 @@ package enum CatalogLimits {
     /// The maximum number of open uploads that deleting a bucket aborts. A bucket with more is
     /// treated as not empty.
     package static let uploadsAbortedWithBucket = 1_000
-    /// The maximum number of abandoned uploads or unreferenced manifests in one answer.
+    /// The maximum number of abandoned uploads or unreferenced manifests read at once.
     package static let sweepPage = 256
     package static let fingerprintsPerQuery = 256
     /// The maximum compression and encryption overhead of a chunk.
@@ -227,7 +227,7 @@ package enum CatalogLimits {
     package static let rowsErasedPerCommand = 512
     package static let rowKeyBytes = 4 << 10
     /// The largest slot row is the root of a multipart manifest in which no two consecutive parts
-    /// have the same size: `partsPerUpload` runs of 12 bytes.
+    /// have the same size: `partsPerUpload` runs of 13 bytes.
     package static let rowValueBytes = 128 << 10
     /// The maximum size of one row within an `ImportRows` command.
     package static let importedRowBytes = rowKeyBytes + rowValueBytes + ImportedRow.frameBytes

@@ -182,9 +182,7 @@ package struct CatalogView: Sendable {
     package func thumbnails(
         of manifest: ManifestID, in drive: BucketName
     ) throws(StoreError) -> ThumbnailRow? {
-        let key = CatalogKeys.thumbnail(of: manifest, in: drive)
-        let row = try self.row(CatalogFamilies.rows, key, as: ThumbnailRow.self)
-        return row?.isOutdated == false ? row : nil
+        try self.row(CatalogFamilies.rows, CatalogKeys.thumbnail(of: manifest, in: drive))
     }
 
     package func accessKey(_ id: AccessKeyID) throws(StoreError) -> AccessKey? {

@@ -5,7 +5,7 @@ import Wire
 /// A state change of a group. The leader evaluates it once, and replicates the rows that it
 /// writes.
 ///
-/// To add a command, write one file with its rules, codec, outcomes and `apply`, and add a line to
+/// To add a command, write one file with its rules, fields, outcomes and `apply`, and add a line to
 /// `CommandTable`. The rest is derived: how a leader decodes it, who may propose it, whether a
 /// leader refuses it on a full disk, how sessions store its outcome, and what
 /// `ClusterClient.submit` returns.
@@ -138,7 +138,7 @@ extension AnyCommand: WireMessage {
 
 /// A placeholder for a command that this release can't decode, which lets the rest of its entry be
 /// evaluated. It is never encoded.
-struct UnreadableCommand: Command {
+@Wire struct UnreadableCommand: Command {
     static let rules = CommandRules(tag: 0, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 
     enum Outcome: UInt8, CommandOutcome {
@@ -146,7 +146,4 @@ struct UnreadableCommand: Command {
     }
 
     func apply(to entry: OpenEntry) throws(StoreError) -> Outcome { .malformed }
-    func encode(into writer: inout ByteWriter) {}
-    init(from reader: inout ByteReader) throws(FormatError) {}
-    init() {}
 }

@@ -40,14 +40,13 @@ extension CatalogCommand {
     }
 
     /// Returns an encoded command's tag, and whether a session identity precedes it. If the input
-    /// is too short, returns the unused tag 0.
+    /// is malformed, returns the unused tag 0.
     package static func peek(_ bytes: [UInt8]) -> (tag: UInt8, hasSession: Bool) {
-        let hasSession = bytes.count > 1 && bytes[1] != 0
-        let place = hasSession ? 2 + CommandIdentity.encodedBytes : 2
-        return (place < bytes.count ? bytes[place] : 0, hasSession)
+        var reader = ByteReader(bytes)
+        do throws(FormatError) {
+            _ = try reader.readFieldCount(2, to: .max)
+            let identity = try reader.readOptionalMessage(CommandIdentity.self)
+            return (try reader.read(UInt8.self), identity != nil)
+        } catch { return (0, false) }
     }
-}
-
-extension CommandIdentity {
-    fileprivate static let encodedBytes = 32
 }

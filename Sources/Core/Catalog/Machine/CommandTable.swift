@@ -13,7 +13,6 @@ package enum CommandTable {
         DeleteBucket.self,
         SetCrossOrigin.self,
         SetVersioning.self,
-        SetVersionLifetime.self,
         SetVersionExpiry.self,
         QueueVersionExpiry.self,
         SetBucketSetting.self,

@@ -146,48 +146,13 @@ extension OpenEntry {
 }
 
 /// A row in a session's ring of results.
-struct StoredResult: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
+@Wire struct StoredResult: WireMessage {
     let sequence: UInt64
     let nonce: UInt64
     let result: CommandResult
-
-    init(sequence: UInt64, nonce: UInt64, result: CommandResult) {
-        self.sequence = sequence
-        self.nonce = nonce
-        self.result = result
-    }
-
-    func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.sequence)
-        writer.write(self.nonce)
-        writer.writeRaw(self.result.bytes)
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.sequence = try reader.read()
-        self.nonce = try reader.read()
-        self.result = CommandResult(bytes: reader.readRest())
-    }
 }
 
 /// A row that holds one number.
-struct StoredCount: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    let value: UInt64
-    init(_ value: UInt64) { self.value = value }
-
-    func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.value)
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.value = try reader.read()
-    }
+@Wire struct StoredCount: WireMessage {
+    @Label("_") let value: UInt64
 }

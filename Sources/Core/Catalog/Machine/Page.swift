@@ -38,59 +38,32 @@ extension Page: WireMessage where Element: WireMessage, Cursor: WireMessage {
 }
 
 /// The cursor of a listing in key order: the last key read, without the prefix of all its rows.
-package struct KeySuffix: WireMessage, Equatable {
-    package let bytes: [UInt8]
-
-    package init(_ bytes: [UInt8]) { self.bytes = bytes }
-
-    package func encode(into writer: inout ByteWriter) { writer.writeBytes(self.bytes) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.bytes = try reader.readKeyBytes(field: "cursor")
-    }
+@Wire package struct KeySuffix: WireMessage, Equatable {
+    @Label("_") @Limit(CatalogLimits.objectKeyBytes.upperBound) package let bytes: [UInt8]
 }
 
 /// The cursor of a listing that walks a tree: a position in each folder, from the top down.
-package struct WalkCursor<Position: WireMessage & Equatable>: WireMessage, Equatable {
-    let positions: [Position]
+@Wire package struct WalkCursor<Position: WireMessage & Equatable>: WireMessage, Equatable {
+    @Limit(CatalogLimits.itemDepth) let positions: [Position]
 
     /// Returns `nil` if the walk has ended.
     init?(_ positions: [Position]) {
         guard !positions.isEmpty else { return nil }
         self.positions = positions
     }
-
-    package func encode(into writer: inout ByteWriter) { writer.writeMessages(self.positions) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.positions = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
-    }
 }
 
 /// One group's page of a listing that spans all groups.
-package struct GroupPage<Row: WireMessage & Equatable, Cursor: WireMessage & Equatable>: Equatable {
-    package let rows: Page<Row, Cursor>
+@Wire
+package struct GroupPage<Row: WireMessage & Equatable, Cursor: WireMessage & Equatable>:
+    WireMessage, Equatable
+{
+    @Label("_") package let rows: Page<Row, Cursor>
     /// The slots that the group owned when it answered. The listing is complete for them.
-    package let slots: SlotTally
-
-    package init(_ rows: Page<Row, Cursor>, of slots: SlotTally) {
-        self.rows = rows
-        self.slots = slots
-    }
+    @Label("of") package let slots: SlotTally
 
     func map(_ transform: (Row) -> Row) -> Self {
         Self(Page(self.rows.map(transform), next: self.rows.next), of: self.slots)
-    }
-}
-
-extension GroupPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.rows)
-        writer.write(self.slots)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try Page(from: &reader), of: try SlotTally(from: &reader))
     }
 }
 

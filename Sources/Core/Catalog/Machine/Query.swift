@@ -5,7 +5,7 @@ import Wire
 /// A read of a group's state. A query doesn't specify freshness: the serving replica decides when
 /// to read, then answers from a single view.
 ///
-/// To add a query, write one file with its rules, its answer and their codecs, and add a line to
+/// To add a query, write one file with its rules and its answer, and add a line to
 /// `QueryTable`. `ClusterClient.query` then returns the typed answer.
 package protocol Query: WireMessage, Equatable {
     associatedtype Answer: Equatable, Sendable
@@ -22,7 +22,7 @@ package protocol Query: WireMessage, Equatable {
     /// bucket keys only for authorized requests, and never get the keys of users or links.
     static func withoutSecrets(_ answer: Answer) -> Answer
 
-    // The answer's codec. It has a default implementation if the answer is a `WireMessage`.
+    // The answer's codec. The defaults cover a `WireMessage`, an array of them, and bytes.
 
     static func write(_ answer: Answer, into writer: inout ByteWriter)
     static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer
@@ -43,6 +43,29 @@ extension Query where Answer: WireMessage {
     }
 }
 
+extension Query {
+    package static func write<Row: WireMessage>(_ answer: [Row], into writer: inout ByteWriter) {
+        writer.writeMessages(answer)
+    }
+
+    package static func readAnswer<Row: WireMessage>(
+        from reader: inout ByteReader
+    ) throws(FormatError) -> [Row] {
+        // No list is longer than that of all nodes.
+        try reader.readMessages(field: "answer", limit: CatalogLimits.nodes)
+    }
+}
+
+extension Query where Answer == [UInt8] {
+    package static func write(_ answer: Answer, into writer: inout ByteWriter) {
+        writer.writeBytes(answer)
+    }
+
+    package static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer {
+        Array(try reader.readBytes(field: "answer", limit: CatalogLimits.bucketSettingBytes))
+    }
+}
+
 /// The result of a query, as answered by the slot's owner.
 package enum QueryResult<Answer: Equatable & Sendable>: Equatable, Sendable {
     case found(Answer)
@@ -59,9 +82,6 @@ package enum QueryResult<Answer: Equatable & Sendable>: Equatable, Sendable {
 package struct QueryRules: Sendable {
     /// The first byte of the encoded query. It never changes.
     package let tag: UInt8
-    /// The first byte of the encoded answer, or `nil` if the answer has several forms and writes
-    /// its own tags. It never changes.
-    package let answerTag: UInt8?
     /// Whether the query does only point reads. If so, a replica first tries to answer from memory
     /// before using a thread that may block on the disk.
     package let mayAnswerFromMemory: Bool

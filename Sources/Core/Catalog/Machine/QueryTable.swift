@@ -16,7 +16,6 @@ package enum QueryTable {
         VersionsQuery.self,
         ManifestQuery.self,
         ManifestPartsQuery.self,
-        UnreferencedManifestsQuery.self,
 
         // Users.
         UserQuery.self,
@@ -68,7 +67,6 @@ package enum QueryTable {
         UploadQuery.self,
         UploadsQuery.self,
         UploadPartsQuery.self,
-        AbandonedUploadsQuery.self,
 
         // Chunks.
         ChunkStatesQuery.self,
@@ -86,7 +84,6 @@ package enum QueryTable {
 
         // The group itself.
         SlotQuery.self,
-        SessionQuery.self,
         AppliedQuery.self,
         ConfigurationQuery.self,
 

@@ -20,26 +20,26 @@ package struct RowEntry: Equatable, Sendable {
 }
 
 /// A change that makes cached answers stale.
-package enum Invalidation: Equatable, Sendable {
+@Wire package enum Invalidation: WireMessage, Equatable {
     /// The object's current version was replaced or deleted.
-    case object(BucketName, ObjectKey)
+    @Tag(1) case object(BucketName, ObjectKey)
     /// The bucket was created or deleted.
-    case bucket(BucketName)
+    @Tag(2) case bucket(BucketName)
     /// The drive's contents changed.
-    case drive(BucketName)
+    @Tag(3) case drive(BucketName)
     /// Something that was readable in a bucket or drive, or by the user who has that name, may no
     /// longer be: a link, session, old version, CORS rule or account has changed.
-    case access(BucketName)
+    @Tag(4) case access(BucketName)
     /// A key that verifies signed URLs was removed.
-    case linkKeys
+    @Tag(5) case linkKeys
     /// The group gained or lost these slots, so its cached answers about them must be dropped.
-    case slots(SlotRange)
+    @Tag(6) case slots(SlotRange)
 }
 
 /// The encoding: version, time, changes and invalidations. A change starts with one byte that holds
 /// its operation and its family's index.
 extension RowEntry: WireMessage {
-    private static let formatVersion: UInt8 = 5
+    private static let formatVersion: UInt8 = 1
 
     private enum Operation: UInt8 {
         case put = 0x00
@@ -97,33 +97,6 @@ extension RowEntry: WireMessage {
         case .delete: batch.delete(family, first)
         case .deleteRange:
             batch.delete(family, in: KeyRange(start: first, end: try reader.readOptional(key)))
-        }
-    }
-}
-
-extension Invalidation: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .object(let bucket, let key):
-            writer.write(tag: 1) { $0.write(bucket) }
-            writer.write(key)
-        case .bucket(let name): writer.write(tag: 2) { $0.write(name) }
-        case .drive(let name): writer.write(tag: 3) { $0.write(name) }
-        case .access(let name): writer.write(tag: 4) { $0.write(name) }
-        case .linkKeys: writer.write(UInt8(5))
-        case .slots(let slots): writer.write(tag: 6) { $0.write(slots) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 1: self = .object(try BucketName(from: &reader), try ObjectKey(from: &reader))
-        case 2: self = .bucket(try BucketName(from: &reader))
-        case 3: self = .drive(try BucketName(from: &reader))
-        case 4: self = .access(try BucketName(from: &reader))
-        case 5: self = .linkKeys
-        case 6: self = .slots(try SlotRange(from: &reader))
-        default: throw .invalid(field: "invalidation", offset: reader.offset - 1)
         }
     }
 }

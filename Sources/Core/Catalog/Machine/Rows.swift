@@ -1,8 +1,9 @@
 import OrderedStorage
 import Primitives
+import Wire
 
 /// The last entry applied to a group's state. It is written atomically with that entry's changes.
-package struct AppliedPosition: Equatable, Sendable {
+@Wire package struct AppliedPosition: WireMessage, Equatable {
     package let index: LogIndex
     package let term: Term
     /// The entry's log time. It goes back when a clock is corrected.
@@ -10,13 +11,6 @@ package struct AppliedPosition: Equatable, Sendable {
     /// A running hash of all writes up to this entry. If two replicas have different digests at the
     /// same index, one of them has diverged.
     package let digest: UInt64
-
-    package init(index: LogIndex, term: Term, time: Timestamp, digest: UInt64) {
-        self.index = index
-        self.term = term
-        self.time = time
-        self.digest = digest
-    }
 
     package static let start = AppliedPosition(
         index: .zero, term: .zero, time: Timestamp(milliseconds: 0), digest: 0)
@@ -48,7 +42,7 @@ package struct AppliedPosition: Equatable, Sendable {
 }
 
 /// The current version of an object.
-package struct ObjectHead: Equatable, Sendable {
+@Wire package struct ObjectHead: WireMessage, Equatable {
     package let version: VersionID
     package let manifest: ManifestID
     /// Whether the manifest holds the object's data. An inline manifest references no chunks, so it
@@ -60,30 +54,13 @@ package struct ObjectHead: Equatable, Sendable {
     package let size: UInt64
     package let modified: Timestamp
     package let etag: ObjectETag
-    package let sha256: [UInt8]?
-    package let checksums: [ObjectChecksum]
+    @Limit(32...32) package let sha256: [UInt8]?
+    @Limit(CatalogLimits.checksumsPerObject) package let checksums: [ObjectChecksum]
     package let attributes: ObjectAttributes
-
-    package init(
-        version: VersionID, manifest: ManifestID, isInline: Bool, sealedFor: VersionID,
-        size: UInt64, modified: Timestamp, etag: ObjectETag, sha256: [UInt8]?,
-        checksums: [ObjectChecksum], attributes: ObjectAttributes
-    ) {
-        self.version = version
-        self.manifest = manifest
-        self.isInline = isInline
-        self.sealedFor = sealedFor
-        self.size = size
-        self.modified = modified
-        self.etag = etag
-        self.sha256 = sha256
-        self.checksums = checksums
-        self.attributes = attributes
-    }
 }
 
 /// A bucket's row.
-package struct Bucket: Equatable, Sendable {
+@Wire package struct Bucket: WireMessage, Equatable {
     package let name: BucketName
     /// Distinguishes the bucket from earlier ones with the same name, which had different keys.
     package let version: VersionID
@@ -91,9 +68,9 @@ package struct Bucket: Equatable, Sendable {
     /// When the bucket was created. A restore resets it for drives, which gives them a new life.
     package internal(set) var created: Timestamp
     /// The bucket's key, wrapped by the master key. It is empty if it was omitted from an answer.
-    package private(set) var wrappedKey: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) package private(set) var wrappedKey: [UInt8]
     package private(set) var links: BucketLinks
-    package private(set) var crossOrigin: [CrossOriginRule]
+    @Limit(CatalogLimits.crossOriginRules) package private(set) var crossOrigin: [CrossOriginRule]
     package private(set) var versioning: Versioning
     /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.
     package private(set) var versionLifetime: Duration?
@@ -156,15 +133,20 @@ package struct Bucket: Equatable, Sendable {
         bucket.versionLifetime = versionLifetime
         return bucket
     }
+
+    private var isWellFormed: Bool {
+        CrossOriginRule.areWithinLimits(self.crossOrigin)
+            && (self.versionLifetime ?? .zero) <= .seconds(UInt32.max)
+    }
 }
 
 /// A group's ownership of a slot.
-package enum SlotOwnership: Equatable, Sendable {
+@Wire package enum SlotOwnership: WireMessage, Equatable {
     /// The group owns the slot, and adds `versionBase` to the log index in the slot's versions.
-    case owned(Epoch, versionBase: UInt64)
+    @Tag(1) case owned(Epoch, versionBase: UInt64)
     /// Another group has adopted the slot in this epoch, or is about to. No version in the slot has
     /// an index above `versionFloor`.
-    case released(Epoch, versionFloor: UInt64)
+    @Tag(2) case released(Epoch, versionFloor: UInt64)
 
     package var epoch: Epoch {
         switch self {
@@ -174,7 +156,7 @@ package enum SlotOwnership: Equatable, Sendable {
 }
 
 /// A client's session in the group.
-package struct Session: Equatable, Sendable {
+@Wire package struct Session: WireMessage, Equatable {
     /// The session's first sequence number. It exceeds any that an earlier session of the same
     /// client can have used, so old commands are never mistaken for new ones.
     package let firstSequence: UInt64
@@ -184,28 +166,12 @@ package struct Session: Equatable, Sendable {
     package var firstUnused: UInt64
     /// The log time of the last use, accurate to `CatalogLimits.sessionTouchInterval`.
     package var lastUsed: Timestamp
-
-    package init(
-        firstSequence: UInt64, firstUnacknowledged: UInt64, firstUnused: UInt64,
-        lastUsed: Timestamp
-    ) {
-        self.firstSequence = firstSequence
-        self.firstUnacknowledged = firstUnacknowledged
-        self.firstUnused = firstUnused
-        self.lastUsed = lastUsed
-    }
 }
 
 /// The cluster's row in group 0.
-package struct Cluster: Equatable, Sendable {
+@Wire package struct Cluster: WireMessage, Equatable {
     package let id: ClusterID
     package let created: Timestamp
     /// The initial access key, until its data group has stored it.
     package let firstAccessKey: AccessKey?
-
-    package init(id: ClusterID, created: Timestamp, firstAccessKey: AccessKey?) {
-        self.id = id
-        self.created = created
-        self.firstAccessKey = firstAccessKey
-    }
 }

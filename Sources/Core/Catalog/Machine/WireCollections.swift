@@ -18,13 +18,6 @@ extension ByteWriter {
         body(&self)
     }
 
-    /// Writes a tag, a version and the version's creation time.
-    mutating func write(tag: UInt8, _ version: VersionID, _ time: Timestamp) {
-        self.write(tag)
-        self.write(version.rawValue)
-        self.write(time)
-    }
-
     mutating func write(_ message: some WireMessage) { message.encode(into: &self) }
 
     mutating func writeMessages(_ messages: [some WireMessage]) {
@@ -36,8 +29,6 @@ extension ByteWriter {
         self.write(message != nil)
         message?.encode(into: &self)
     }
-
-    mutating func write(_ time: Timestamp) { self.write(time.milliseconds) }
 }
 
 extension ByteReader {
@@ -67,12 +58,5 @@ extension ByteReader {
         let text = try self.readString(field: field, limit: bounds.upperBound)
         guard text.utf8.count >= bounds.lowerBound else { throw .invalid(field: field, offset: at) }
         return text
-    }
-
-    /// Reads a format version between 1 and `latest`.
-    mutating func readVersion(upTo latest: UInt8) throws(FormatError) -> UInt8 {
-        let version = try self.read(UInt8.self)
-        guard (1...latest).contains(version) else { throw .unknownVersion(Int(version)) }
-        return version
     }
 }

@@ -2,37 +2,24 @@ import Primitives
 import Wire
 
 /// One part of a multipart manifest. Its row is written when the part is uploaded.
-package struct ManifestPart: Equatable, Sendable {
+@Wire package struct ManifestPart: WireMessage, Equatable {
     package let number: PartNumber
     package let size: UInt64
     /// The part's MD5 in hexadecimal, as in S3.
     package let etag: ObjectETag
-    package let sha256: [UInt8]?
-    package let checksums: [ObjectChecksum]
+    @Limit(32...32) package let sha256: [UInt8]?
+    @Limit(CatalogLimits.checksumsPerObject) package let checksums: [ObjectChecksum]
     package let modified: Timestamp
     package internal(set) var content: PartContent
-
-    package init(
-        number: PartNumber, size: UInt64, etag: ObjectETag, sha256: [UInt8]?,
-        checksums: [ObjectChecksum], modified: Timestamp, content: PartContent
-    ) {
-        self.number = number
-        self.size = size
-        self.etag = etag
-        self.sha256 = sha256
-        self.checksums = checksums
-        self.modified = modified
-        self.content = content
-    }
 }
 
 /// The location of a part's data.
-package enum PartContent: Equatable, Sendable {
+@Wire package enum PartContent: WireMessage, Equatable {
     /// At most `CatalogLimits.chunksPerRow` chunks, in order.
-    case chunks([ChunkReference])
+    @Tag(1) @Limit(CatalogLimits.chunksPerRow) case chunks([ChunkReference])
     /// A reference to another manifest in the bucket, for a part with too many chunks for one row.
     /// That manifest's parts never nest further.
-    case manifest(ManifestID)
+    @Tag(2) case manifest(ManifestID)
 }
 
 /// Any row of the `manifests` family. It can be decoded without its key, as scans require.
@@ -55,73 +42,22 @@ package enum ManifestRow: Equatable, Sendable {
 }
 
 extension ManifestRow: WireMessage {
+    /// A part begins with its number of fields, and a root with its tag, which must be lower.
+    private static let minPartFields: UInt8 = 7
+
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .root(let manifest): writer.write(manifest)
-        case .part(let part): writer.write(part)
+        case .root(let manifest): manifest.encode(into: &writer)
+        case .part(let part): part.encode(into: &writer)
         }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         var ahead = reader
-        _ = try ahead.read(UInt8.self)
-        if try ahead.read(UInt8.self) == ManifestPart.tag {
+        if try ahead.read(UInt8.self) >= Self.minPartFields {
             self = .part(try ManifestPart(from: &reader))
         } else {
             self = .root(try Manifest(from: &reader))
-        }
-    }
-}
-
-extension ManifestPart: WireMessage {
-    private static let formatVersion: UInt8 = 1
-    /// Roots store their kind at the same offset. No kind has this value, so parts and roots can't
-    /// be confused.
-    static let tag: UInt8 = 16
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(Self.tag)
-        writer.write(self.number)
-        writer.write(self.size)
-        writer.write(self.etag)
-        writer.writeOptional(self.sha256) { $0.writeBytes($1) }
-        writer.writeMessages(self.checksums)
-        writer.write(self.modified)
-        writer.write(self.content)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        let at = reader.offset
-        guard try reader.read(UInt8.self) == Self.tag else {
-            throw .invalid(field: "manifest part", offset: at)
-        }
-        self.init(
-            number: try PartNumber(from: &reader), size: try reader.read(),
-            etag: try ObjectETag(from: &reader), sha256: try reader.readSHA256(),
-            checksums: try reader.readMessages(
-                field: "checksums", limit: CatalogLimits.checksumsPerObject),
-            modified: try reader.readTimestamp(), content: try PartContent(from: &reader))
-    }
-}
-
-extension PartContent: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .chunks(let chunks): writer.write(tag: 1) { $0.writeMessages(chunks) }
-        case .manifest(let manifest): writer.write(tag: 2) { $0.write(manifest.rawValue) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        switch try reader.read(UInt8.self) {
-        case 1:
-            self = .chunks(
-                try reader.readMessages(field: "chunks", limit: CatalogLimits.chunksPerRow))
-        case 2: self = .manifest(ManifestID(rawValue: try reader.read()))
-        default: throw .invalid(field: "part content", offset: at)
         }
     }
 }

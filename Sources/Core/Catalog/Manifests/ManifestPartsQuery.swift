@@ -5,23 +5,13 @@ import Wire
 /// Returns a manifest's part rows, starting at a part number. The answer has at least one row if
 /// any exists, but fewer than `limit` if they are large. If a listed part's row is missing, the
 /// manifest is being swept.
-package struct ManifestPartsQuery: Query {
-    package static let rules = QueryRules(tag: 16, answerTag: 16, mayAnswerFromMemory: false)
+@Wire package struct ManifestPartsQuery: Query {
+    package static let rules = QueryRules(tag: 16, mayAnswerFromMemory: false)
 
-    package let bucket: BucketName
-    package let manifest: ManifestID
-    package let first: PartNumber
-    /// At most `CatalogLimits.partRowsPerPage`.
-    package let limit: Int
-
-    package init(
-        _ manifest: ManifestID, in bucket: BucketName, from first: PartNumber, limit: Int
-    ) {
-        self.bucket = bucket
-        self.manifest = manifest
-        self.first = first
-        self.limit = limit
-    }
+    @Label("_") package let manifest: ManifestID
+    @Label("in") package let bucket: BucketName
+    @Label("from") package let first: PartNumber
+    @Limit(CatalogLimits.partRowsPerPage) package let limit: Int
 
     package var slot: Slot? { self.bucket.slot }
 
@@ -31,23 +21,5 @@ package struct ManifestPartsQuery: Query {
         .found(
             try view.parts(
                 of: self.manifest, in: self.bucket, from: self.first, limit: self.limit))
-    }
-
-}
-
-extension ManifestPartsQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.manifest.rawValue)
-        writer.write(self.first)
-        writer.write(UInt32(self.limit))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let bucket = try BucketName(from: &reader)
-        self.init(
-            ManifestID(rawValue: try reader.read()), in: bucket,
-            from: try PartNumber(from: &reader),
-            limit: try reader.readPageLimit(CatalogLimits.partRowsPerPage))
     }
 }

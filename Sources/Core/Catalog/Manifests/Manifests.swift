@@ -98,19 +98,6 @@ struct Manifests {
 }
 
 /// The row of an unreferenced manifest, listing the parts that remain to be released.
-struct UnreferencedParts: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    let parts: PartSet
-    init(_ parts: PartSet) { self.parts = parts }
-
-    func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.parts)
-    }
-
-    init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.parts = try PartSet(from: &reader)
-    }
+@Wire struct UnreferencedParts: WireMessage {
+    @Label("_") let parts: PartSet
 }

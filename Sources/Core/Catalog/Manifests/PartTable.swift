@@ -2,11 +2,11 @@ import Primitives
 import Wire
 
 /// A part number from 1 to 10,000 (Amazon S3, "Multipart upload limits").
-package struct PartNumber: Hashable, Comparable, Sendable, CustomStringConvertible {
+@Wire package struct PartNumber: WireMessage, Hashable, Comparable, CustomStringConvertible {
     package static let min = PartNumber(stored: 1)
     package static let max = PartNumber(stored: CatalogLimits.partsPerUpload)
 
-    package let rawValue: UInt16
+    @Limit(1...CatalogLimits.partsPerUpload) package let rawValue: UInt16
 
     /// Returns `nil` if the number is out of range.
     package init?(_ number: Int) {
@@ -28,9 +28,9 @@ package struct PartNumber: Hashable, Comparable, Sendable, CustomStringConvertib
 ///
 /// Consecutive parts of equal size are run-length encoded, so an upload of equal parts with a
 /// shorter last one has two runs however many parts it has.
-package struct PartTable: Equatable, Sendable {
+@Wire package struct PartTable: WireMessage, Equatable {
     /// A run of consecutively numbered parts of equal size.
-    package struct Run: Equatable, Sendable {
+    @Wire package struct Run: WireMessage, Equatable {
         package let first: PartNumber
         package private(set) var count: UInt16
         /// The size of each part in the run.
@@ -63,7 +63,7 @@ package struct PartTable: Equatable, Sendable {
         package var range: Range<UInt64> { self.start..<self.start + self.sizeBytes }
     }
 
-    package private(set) var runs: [Run] = []
+    @Limit(Int(CatalogLimits.partsPerUpload)) package private(set) var runs: [Run] = []
 
     package init() {}
 
@@ -112,6 +112,27 @@ package struct PartTable: Equatable, Sendable {
             start += run.sizeBytes
         }
         return nil
+    }
+
+    private var isWellFormed: Bool {
+        var sizeBytes: UInt64 = 0
+        var last: UInt16 = 0
+        var lastSize: UInt64 = 0
+        for run in self.runs {
+            let number = run.first.rawValue
+            // Reject runs that could be merged, so that each table has exactly one encoding.
+            let isSeparate =
+                number > last && (number > last + 1 || last == 0 || run.partBytes != lastSize)
+            guard isSeparate, run.count > 0,
+                Int(number) + Int(run.count) - 1 <= Int(CatalogLimits.partsPerUpload),
+                run.partBytes <= CatalogLimits.objectBytes
+            else { return false }
+            sizeBytes += run.sizeBytes
+            guard sizeBytes <= CatalogLimits.objectBytes else { return false }
+            last = run.last.rawValue
+            lastSize = run.partBytes
+        }
+        return true
     }
 }
 
@@ -186,67 +207,11 @@ package struct PartSet: Equatable, Sendable {
     }
 }
 
-extension PartNumber: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let number = PartNumber(Int(try reader.read(UInt16.self))) else {
-            throw .invalid(field: "part number", offset: at)
-        }
-        self = number
-    }
-}
-
-extension PartTable: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeArray(self.runs) {
-            $0.write($1.first)
-            $0.write($1.count)
-            $0.write($1.partBytes)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let runs = try reader.readArray(
-            field: "part runs", limit: Int(CatalogLimits.partsPerUpload)
-        ) { (reader) throws(FormatError) in
-            Run(
-                first: try PartNumber(from: &reader), count: try reader.read(),
-                partBytes: try reader.read())
-        }
-        guard Self.areWellFormed(runs) else { throw .invalid(field: "part runs", offset: at) }
-        self.runs = runs
-    }
-
-    private static func areWellFormed(_ runs: [Run]) -> Bool {
-        var sizeBytes: UInt64 = 0
-        var last: UInt16 = 0
-        var lastSize: UInt64 = 0
-        for run in runs {
-            let number = run.first.rawValue
-            // Reject runs that could be merged, so that each table has exactly one encoding.
-            let isSeparate =
-                number > last && (number > last + 1 || last == 0 || run.partBytes != lastSize)
-            guard isSeparate, run.count > 0,
-                Int(number) + Int(run.count) - 1 <= Int(CatalogLimits.partsPerUpload),
-                run.partBytes <= CatalogLimits.objectBytes
-            else { return false }
-            sizeBytes += run.sizeBytes
-            guard sizeBytes <= CatalogLimits.objectBytes else { return false }
-            last = run.last.rawValue
-            lastSize = run.partBytes
-        }
-        return true
-    }
-}
-
 extension PartSet: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.writeArray(self.ranges) {
-            $0.write($1.lowerBound)
-            $0.write($1.upperBound)
+            $1.lowerBound.encode(into: &$0)
+            $1.upperBound.encode(into: &$0)
         }
     }
 

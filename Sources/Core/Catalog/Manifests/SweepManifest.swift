@@ -3,27 +3,15 @@ import Primitives
 import Wire
 
 /// Releases up to `CatalogLimits.partsPerSweep` parts of an unreferenced manifest.
-package struct SweepManifest: Command {
+@Wire package struct SweepManifest: Command {
     package static let rules = CommandRules(
         tag: 21, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    package let unreferenced: UnreferencedManifest
-    package init(_ unreferenced: UnreferencedManifest) { self.unreferenced = unreferenced }
+    @Label("_") package let unreferenced: UnreferencedManifest
 
-    package enum Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// `isDone` is true once no parts remain.
-        case manifestSwept(isDone: Bool)
-
-        package func encode(into writer: inout ByteWriter) {
-            switch self {
-            case .manifestSwept(let isDone): writer.write(tag: 47) { $0.write(isDone) }
-            }
-        }
-
-        package init(from reader: inout ByteReader) throws(FormatError) {
-            guard try reader.read(UInt8.self) == 47 else { throw reader.unknownOutcome }
-            self = .manifestSwept(isDone: try reader.readBool())
-        }
+        @Tag(47) case manifestSwept(isDone: Bool)
     }
 
     package var slot: Slot? { self.unreferenced.bucket.slot }
@@ -53,13 +41,5 @@ package struct SweepManifest: Command {
             entry.put(rows, key, UnreferencedParts(parts).row)
         }
         return .manifestSwept(isDone: parts.isEmpty)
-    }
-}
-
-extension SweepManifest: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.unreferenced) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try UnreferencedManifest(from: &reader))
     }
 }

@@ -3,7 +3,7 @@ import Wire
 
 /// The name of a bucket: 3 to 63 characters from `a-z 0-9 . -`, beginning and ending with a letter
 /// or digit, without consecutive dots (Amazon S3, "Bucket naming rules").
-package struct BucketName: Hashable, Comparable, Sendable, CustomStringConvertible {
+package struct BucketName: Hashable, Comparable, ValidatedText, CustomStringConvertible {
     package let text: String
     /// The slot that holds the bucket and all its contents.
     package let slot: Slot
@@ -42,17 +42,5 @@ package struct BucketName: Hashable, Comparable, Sendable, CustomStringConvertib
             previous = byte
         }
         return name.first != dash && previous != dot && previous != dash
-    }
-}
-
-extension BucketName: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let text = try reader.readString(
-            field: "bucket name", bounds: CatalogLimits.bucketNameBytes)
-        guard let name = Self(text) else { throw .invalid(field: "bucket name", offset: at) }
-        self = name
     }
 }

@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// The owner of buckets and access keys: 1 to 64 visible ASCII characters.
-package struct OwnerID: Hashable, Comparable, Sendable, CustomStringConvertible {
+package struct OwnerID: Hashable, Comparable, ValidatedText, CustomStringConvertible {
     package let text: String
 
     /// Returns `nil` if the text is empty, too long, or not visible ASCII.
@@ -18,7 +18,7 @@ package struct OwnerID: Hashable, Comparable, Sendable, CustomStringConvertible 
 }
 
 /// The public half of an S3 credential: 3 to 128 visible ASCII characters.
-package struct AccessKeyID: Hashable, Comparable, Sendable, CustomStringConvertible {
+package struct AccessKeyID: Hashable, Comparable, ValidatedText, CustomStringConvertible {
     package let text: String
 
     /// Returns `nil` if the text is too short, too long, or not visible ASCII.
@@ -43,7 +43,7 @@ package struct AccessKeyID: Hashable, Comparable, Sendable, CustomStringConverti
 
 /// An ETag without its quotes (RFC 9110 §8.8.3). For S3 it is the MD5 in hexadecimal, followed for
 /// a multipart object by a dash and the number of parts.
-package struct ObjectETag: Hashable, Sendable, CustomStringConvertible {
+package struct ObjectETag: Hashable, ValidatedText, CustomStringConvertible {
     package let text: String
 
     /// Returns `nil` if the text is empty, longer than 64 bytes, not visible ASCII, or contains a
@@ -59,7 +59,8 @@ package struct ObjectETag: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Identifies a process's session in a group. It is drawn at random for each session.
-package struct SessionID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible
+package struct SessionID: RawRepresentable, Hashable, Comparable, WireMessage,
+    CustomStringConvertible
 {
     package let rawValue: UInt64
     package init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -70,7 +71,8 @@ package struct SessionID: RawRepresentable, Hashable, Comparable, Sendable, Cust
 
 /// The version of an object: the index of the log entry that created it, the command's ordinal in
 /// that entry, and the entry's history ID. Versions increase monotonically within a bucket.
-package struct VersionID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible
+package struct VersionID: RawRepresentable, Hashable, Comparable, WireMessage,
+    CustomStringConvertible
 {
     package static let ordinalBits: UInt64 = 16
 
@@ -138,7 +140,7 @@ package struct VersionID: RawRepresentable, Hashable, Comparable, Sendable, Cust
 }
 
 /// Identifies a manifest within its bucket, by the version that first used it.
-package struct ManifestID: RawRepresentable, Hashable, Comparable, Sendable,
+package struct ManifestID: RawRepresentable, Hashable, Comparable, WireMessage,
     CustomStringConvertible
 {
     package let version: VersionID
@@ -152,38 +154,4 @@ package struct ManifestID: RawRepresentable, Hashable, Comparable, Sendable,
 extension String.UTF8View {
     /// Whether the text is printable ASCII without spaces.
     fileprivate var isVisible: Bool { self.allSatisfy { $0 > 0x20 && $0 < 0x7f } }
-}
-
-extension OwnerID: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let text = try reader.readString(field: "owner", bounds: CatalogLimits.ownerBytes)
-        guard let owner = Self(text) else { throw .invalid(field: "owner", offset: at) }
-        self = owner
-    }
-}
-
-extension AccessKeyID: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let text = try reader.readString(
-            field: "access key", bounds: CatalogLimits.accessKeyIDBytes)
-        guard let id = Self(text) else { throw .invalid(field: "access key", offset: at) }
-        self = id
-    }
-}
-
-extension ObjectETag: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let text = try reader.readString(field: "ETag", bounds: CatalogLimits.etagBytes)
-        guard let tag = Self(text) else { throw .invalid(field: "ETag", offset: at) }
-        self = tag
-    }
 }

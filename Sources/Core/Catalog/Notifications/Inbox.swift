@@ -3,14 +3,14 @@ import Primitives
 import Wire
 
 /// A user's notifications.
-package struct Inbox: Equatable, Sendable {
+@Wire package struct Inbox: WireMessage, Equatable {
     /// Beyond this, the oldest read entry is dropped, or else the oldest of the most common kind.
     package static let maxEntries = 100
 
     /// The entries, newest first.
-    package fileprivate(set) var entries: [Entry] = []
+    @Limit(Self.maxEntries) package fileprivate(set) var entries: [Entry] = []
 
-    package struct Entry: Equatable, Sendable {
+    @Wire package struct Entry: WireMessage, Equatable {
         /// Changes with each new event, so that marking an entry as read can't hide a later one.
         package let id: VersionID
         package let notification: UserNotification
@@ -70,11 +70,10 @@ extension Inbox {
 }
 
 /// Returns a user's notifications.
-package struct InboxQuery: Query {
-    package static let rules = QueryRules(tag: 110, answerTag: 110, mayAnswerFromMemory: true)
+@Wire package struct InboxQuery: Query {
+    package static let rules = QueryRules(tag: 110, mayAnswerFromMemory: true)
 
-    package let user: UserName
-    package init(of user: UserName) { self.user = user }
+    @Label("of") package let user: UserName
 
     package var slot: Slot? { self.user.slot }
 
@@ -84,17 +83,12 @@ package struct InboxQuery: Query {
 }
 
 /// Adds a queued notification to a user's inbox. A repeated or late one has no effect.
-package struct RecordNotification: Command {
+@Wire package struct RecordNotification: Command {
     package static let rules = CommandRules(
         tag: 111, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let notification: UserNotification
-    package let user: UserName
-
-    package init(_ notification: UserNotification, for user: UserName) {
-        self.notification = notification
-        self.user = user
-    }
+    @Label("_") package let notification: UserNotification
+    @Label("for") package let user: UserName
 
     package enum Outcome: UInt8, CommandOutcome {
         case inboxUpdated = 110
@@ -112,18 +106,12 @@ package struct RecordNotification: Command {
 }
 
 /// Marks entries of a user's inbox as read. Unknown IDs are ignored.
-package struct MarkNotificationsRead: Command {
+@Wire package struct MarkNotificationsRead: Command {
     package static let rules = CommandRules(
         tag: 109, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    /// At most `Inbox.maxEntries`.
-    package let ids: [VersionID]
-    package let user: UserName
-
-    package init(_ ids: [VersionID], of user: UserName) {
-        self.ids = ids
-        self.user = user
-    }
+    @Label("_") @Limit(Inbox.maxEntries) package let ids: [VersionID]
+    @Label("of") package let user: UserName
 
     package enum Outcome: UInt8, CommandOutcome {
         case inboxUpdated = 110
@@ -139,63 +127,5 @@ package struct MarkNotificationsRead: Command {
         }
         if inbox != before { inbox.write(of: self.user, in: entry) }
         return .inboxUpdated
-    }
-}
-
-extension Inbox: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.writeArray(self.entries) {
-            $0.write($1.id.rawValue)
-            $0.write($1.notification)
-            $0.write($1.count)
-            $0.write($1.isRead)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.entries = try reader.readArray(field: "notifications", limit: Self.maxEntries) {
-            (reader) throws(FormatError) in
-            Entry(
-                id: VersionID(rawValue: try reader.read()),
-                notification: try UserNotification(from: &reader), count: try reader.read(),
-                isRead: try reader.readBool())
-        }
-    }
-}
-
-extension InboxQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.user) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(of: try UserName(from: &reader))
-    }
-}
-
-extension RecordNotification: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.notification)
-        writer.write(self.user)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try UserNotification(from: &reader), for: try UserName(from: &reader))
-    }
-}
-
-extension MarkNotificationsRead: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeArray(self.ids) { $0.write($1.rawValue) }
-        writer.write(self.user)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.ids = try reader.readArray(field: "notifications", limit: Inbox.maxEntries) {
-            (reader) throws(FormatError) in VersionID(rawValue: try reader.read())
-        }
-        self.user = try UserName(from: &reader)
     }
 }

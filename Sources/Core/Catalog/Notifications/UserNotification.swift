@@ -6,9 +6,9 @@ import Wire
 ///
 /// The group where an event happens queues it (`Notifications`). Its leader copies it to each
 /// recipient's `Inbox`, and then removes it from the queue.
-package struct UserNotification: Equatable, Sendable {
+@Wire package struct UserNotification: WireMessage, Equatable {
     /// Raw values are stored and never change. The files API exposes the case names.
-    package enum Kind: UInt8, CaseIterable, Sendable {
+    package enum Kind: UInt8, CaseIterable, WireMessage {
         case shared = 1
         /// Files arrived in the item through a file request.
         case filesReceived = 2
@@ -27,9 +27,9 @@ package struct UserNotification: Equatable, Sendable {
     /// The drive whose slot queues the notification, and which orders its change numbers.
     let origin: BucketName
     /// The item's name at the time of the last event.
-    package let name: String
+    @Limit(CatalogLimits.itemNameBytes.upperBound) package let name: String
     /// The latest users who caused the events, or the names that senders gave, newest first.
-    package internal(set) var actors: [String]
+    @Limit(Self.maxActors, Self.maxActorBytes) package internal(set) var actors: [String]
     package let time: Timestamp
     /// The change number of the event that added this topic to the queue.
     var first: VersionID
@@ -68,12 +68,11 @@ enum NotificationRows: SlotRowKind {
 }
 
 /// Removes a notification that all its recipients have from the queue.
-package struct ConfirmNotification: Command {
+@Wire package struct ConfirmNotification: Command {
     package static let rules = CommandRules(
         tag: 110, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let notification: UserNotification
-    package init(_ notification: UserNotification) { self.notification = notification }
+    @Label("_") package let notification: UserNotification
 
     package enum Outcome: UInt8, CommandOutcome {
         case noticeConfirmed = 57
@@ -88,53 +87,5 @@ package struct ConfirmNotification: Command {
             entry.delete(CatalogFamilies.rows, key)
         }
         return .noticeConfirmed
-    }
-}
-
-extension ConfirmNotification: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.notification) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try UserNotification(from: &reader))
-    }
-}
-
-extension UserNotification: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.kind.rawValue)
-        writer.write(self.recipient)
-        writer.write(self.item)
-        writer.write(self.origin)
-        writer.writeString(self.name)
-        writer.writeArray(self.actors) { $0.writeString($1) }
-        writer.write(self.time)
-        writer.write(self.first.rawValue)
-        writer.write(self.last.rawValue)
-        writer.write(self.count)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        let at = reader.offset
-        guard let kind = Kind(rawValue: try reader.read()) else {
-            throw .invalid(field: "notification kind", offset: at)
-        }
-        self.kind = kind
-        self.recipient = try UserName(from: &reader)
-        self.item = try DriveItem(from: &reader)
-        self.origin = try BucketName(from: &reader)
-        self.name = try reader.readString(
-            field: "name", limit: CatalogLimits.itemNameBytes.upperBound)
-        self.actors = try reader.readArray(field: "actors", limit: Self.maxActors) {
-            (reader) throws(FormatError) in
-            try reader.readString(field: "actor", limit: Self.maxActorBytes)
-        }
-        self.time = try reader.readTimestamp()
-        self.first = VersionID(rawValue: try reader.read())
-        self.last = VersionID(rawValue: try reader.read())
-        self.count = try reader.read()
     }
 }

@@ -4,23 +4,17 @@ import Wire
 
 /// Permanently deletes an object version or delete marker. If it was the latest, the newest
 /// remaining version becomes current.
-package struct DeleteVersion: Command {
+@Wire package struct DeleteVersion: Command {
     package static let rules = CommandRules(tag: 114, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     package let key: ObjectKey
     package let version: VersionName
 
-    package init(bucket: BucketName, key: ObjectKey, version: VersionName) {
-        self.bucket = bucket
-        self.key = key
-        self.version = version
-    }
-
-    package enum Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// The version was deleted or didn't exist. `wasMarker` is true for a delete marker.
-        case versionDeleted(wasMarker: Bool)
-        case noSuchBucket
+        @Tag(115) case versionDeleted(wasMarker: Bool)
+        @Tag(21) case noSuchBucket
     }
 
     package var slot: Slot? { self.bucket.slot }
@@ -46,36 +40,5 @@ package struct DeleteVersion: Command {
             entry.invalidate(.object(name, key))
         }
         return .versionDeleted(wasMarker: true)
-    }
-}
-
-extension DeleteVersion: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.key)
-        writer.write(self.version)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            bucket: try BucketName(from: &reader), key: try ObjectKey(from: &reader),
-            version: try VersionName(from: &reader))
-    }
-}
-
-extension DeleteVersion.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .versionDeleted(let wasMarker): writer.write(tag: 115) { $0.write(wasMarker) }
-        case .noSuchBucket: writer.write(UInt8(21))
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 115: self = .versionDeleted(wasMarker: try reader.readBool())
-        case 21: self = .noSuchBucket
-        default: throw reader.unknownOutcome
-        }
     }
 }

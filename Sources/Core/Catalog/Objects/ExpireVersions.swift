@@ -4,32 +4,16 @@ import Wire
 
 /// Deletes a bounded number of an object's versions that have outlived the bucket's version
 /// lifetime.
-package struct ExpireVersions: Command {
+@Wire package struct ExpireVersions: Command {
     package static let rules = CommandRules(
         tag: 137, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let bucket: BucketName
     package let key: ObjectKey
 
-    package init(bucket: BucketName, key: ObjectKey) {
-        self.bucket = bucket
-        self.key = key
-    }
-
-    package enum Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// `isDone` is true once no expired versions remain.
-        case versionsExpired(isDone: Bool)
-
-        package func encode(into writer: inout ByteWriter) {
-            switch self {
-            case .versionsExpired(let isDone): writer.write(tag: 116) { $0.write(isDone) }
-            }
-        }
-
-        package init(from reader: inout ByteReader) throws(FormatError) {
-            guard try reader.read(UInt8.self) == 116 else { throw reader.unknownOutcome }
-            self = .versionsExpired(isDone: try reader.readBool())
-        }
+        @Tag(116) case versionsExpired(isDone: Bool)
     }
 
     package var slot: Slot? { self.bucket.slot }
@@ -46,16 +30,5 @@ package struct ExpireVersions: Command {
             try entry.objects.delete(version, of: self.key, in: self.bucket)
         }
         return .versionsExpired(isDone: expired.count < limit)
-    }
-}
-
-extension ExpireVersions: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.key)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(bucket: try BucketName(from: &reader), key: try ObjectKey(from: &reader))
     }
 }

@@ -2,16 +2,16 @@ import Primitives
 import Wire
 
 /// A condition that the current version must meet when the command is applied (RFC 9110 §13.1).
-package enum ObjectPrecondition: Equatable, Sendable {
-    case none
+@Wire package enum ObjectPrecondition: WireMessage, Equatable {
+    @Tag(0) case none
     /// `If-None-Match: *`
-    case absent
+    @Tag(1) case absent
     /// `If-Match: *`
-    case present
+    @Tag(2) case present
     /// `If-Match: "…"`
-    case matches(ObjectETag)
+    @Tag(3) case matches(ObjectETag)
     /// `If-None-Match: "…"`: the object doesn't exist, or has a different ETag.
-    case differs(ObjectETag)
+    @Tag(4) case differs(ObjectETag)
 }
 
 extension ObjectPrecondition {
@@ -44,28 +44,4 @@ protocol ConditionalOutcome {
     static var preconditionFailed: Self { get }
     /// The precondition requires a current version, and there is none.
     static var noSuchKey: Self { get }
-}
-
-extension ObjectPrecondition: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .none: writer.write(UInt8(0))
-        case .absent: writer.write(UInt8(1))
-        case .present: writer.write(UInt8(2))
-        case .matches(let tag): writer.write(tag: 3) { $0.write(tag) }
-        case .differs(let tag): writer.write(tag: 4) { $0.write(tag) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        switch try reader.read(UInt8.self) {
-        case 0: self = .none
-        case 1: self = .absent
-        case 2: self = .present
-        case 3: self = .matches(try ObjectETag(from: &reader))
-        case 4: self = .differs(try ObjectETag(from: &reader))
-        default: throw .invalid(field: "precondition", offset: at)
-        }
-    }
 }

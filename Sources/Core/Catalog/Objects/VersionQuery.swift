@@ -3,23 +3,13 @@ import Primitives
 import Wire
 
 /// Returns a specific version of an object.
-package struct VersionQuery: Query {
-    package static let rules = QueryRules(
-        tag: 113, answerTag: nil, mayAnswerFromMemory: false)
+@Wire package struct VersionQuery: Query {
+    package static let rules = QueryRules(tag: 113, mayAnswerFromMemory: false)
 
-    package let version: VersionName
-    package let key: ObjectKey
-    package let bucket: BucketName
+    @Label("_") package let version: VersionName
+    @Label("of") package let key: ObjectKey
+    @Label("in") package let bucket: BucketName
     package let withManifest: Bool
-
-    package init(
-        _ version: VersionName, of key: ObjectKey, in bucket: BucketName, withManifest: Bool
-    ) {
-        self.version = version
-        self.key = key
-        self.bucket = bucket
-        self.withManifest = withManifest
-    }
 
     package var slot: Slot? { self.bucket.slot }
 
@@ -37,48 +27,8 @@ package struct VersionQuery: Query {
     }
 }
 
-extension VersionQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.key)
-        writer.write(self.version)
-        writer.write(self.withManifest)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let bucket = try BucketName(from: &reader)
-        let key = try ObjectKey(from: &reader)
-        self.init(
-            try VersionName(from: &reader), of: key, in: bucket,
-            withManifest: try reader.readBool())
-    }
-}
-
 /// An object version or delete marker.
-package enum FoundVersion: Equatable, Sendable {
-    case object(FoundObject)
-    case deleteMarker(VersionID, at: Timestamp)
-}
-
-extension FoundVersion: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .object(let object): writer.write(tag: 4) { $0.write(object) }
-        case .deleteMarker(let version, let time):
-            writer.write(tag: 113) {
-                $0.write(version.rawValue)
-                $0.write(time)
-            }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 4: self = .object(try FoundObject(from: &reader))
-        case 113:
-            self = .deleteMarker(
-                VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())
-        default: throw .invalid(field: "answer", offset: reader.offset - 1)
-        }
-    }
+@Wire package enum FoundVersion: WireMessage, Equatable {
+    @Tag(4) case object(FoundObject)
+    @Tag(113) case deleteMarker(VersionID, at: Timestamp)
 }

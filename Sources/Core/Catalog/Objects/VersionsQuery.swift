@@ -3,12 +3,10 @@ import Primitives
 import Wire
 
 /// Returns one page of a bucket's object versions.
-package struct VersionsQuery: Query {
-    package static let rules = QueryRules(
-        tag: 114, answerTag: 114, mayAnswerFromMemory: false)
+@Wire package struct VersionsQuery: Query {
+    package static let rules = QueryRules(tag: 114, mayAnswerFromMemory: false)
 
-    package let list: ListVersions
-    package init(_ list: ListVersions) { self.list = list }
+    @Label("_") package let list: ListVersions
 
     package var slot: Slot? { self.list.bucket.slot }
 
@@ -17,13 +15,5 @@ package struct VersionsQuery: Query {
     ) throws(StoreError) -> QueryResult<VersionPage> {
         guard try view.hasBucket(self.list.bucket) else { return .noSuchBucket }
         return .found(try view.versions(self.list))
-    }
-}
-
-extension VersionsQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.list) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try ListVersions(from: &reader))
     }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Starts a new restore generation in the next drives of some slots, as restoring a backup does.
-package struct MarkDrivesRestored: Command {
+@Wire package struct MarkDrivesRestored: Command {
     package static let rules = CommandRules(
         tag: 230, scope: .dataGroups, proposer: .operator, isIdempotent: true)
     private static let maxBuckets = 128
@@ -18,9 +18,15 @@ package struct MarkDrivesRestored: Command {
         (self.slots, self.time, self.start) = (slots, time, start)
     }
 
-    package struct Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
+        @Tag(230) case drivesMarked(next: BucketName?)
+
         /// Where to continue, or `nil` if no bucket is left.
-        package let next: BucketName?
+        package var next: BucketName? {
+            switch self {
+            case .drivesMarked(let next): next
+            }
+        }
     }
 
     package var slot: Slot? { self.slots.first }
@@ -43,31 +49,6 @@ package struct MarkDrivesRestored: Command {
             // Nextcloud clients look at the generation only when the root's ETag changes.
             tree.propagate([root], FolderDelta())
         }
-        return Outcome(next: buckets.dropFirst(Self.maxBuckets).first?.name)
-    }
-}
-
-extension MarkDrivesRestored: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.slots)
-        writer.write(self.time)
-        writer.writeOptionalMessage(self.start)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            in: try SlotRange(from: &reader), at: try reader.readTimestamp(),
-            from: try reader.readOptionalMessage())
-    }
-}
-
-extension MarkDrivesRestored.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(tag: 230) { $0.writeOptionalMessage(self.next) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        guard try reader.read(UInt8.self) == 230 else { throw reader.unknownOutcome }
-        self.next = try reader.readOptionalMessage()
+        return .drivesMarked(next: buckets.dropFirst(Self.maxBuckets).first?.name)
     }
 }

@@ -14,9 +14,9 @@ import Wire
 ///
 /// Every step can be repeated. A restore of another backup gets a later epoch, which fences this
 /// one.
-package struct Restore: Equatable, Sendable {
+@Wire package struct Restore: WireMessage, Equatable {
     /// Identifies the backup, in at most 256 bytes.
-    package let source: String
+    @Limit(Self.maxSourceBytes) package let source: String
     /// The epoch in which the groups adopt the restored slots.
     package let epoch: Epoch
     package let started: Timestamp
@@ -24,27 +24,16 @@ package struct Restore: Equatable, Sendable {
 
     static let key = [CatalogKeys.Kind.restore.rawValue]
     fileprivate static let maxSourceBytes = 256
-
-    package init(source: String, epoch: Epoch, started: Timestamp) {
-        self.source = source
-        self.epoch = epoch
-        self.started = started
-    }
 }
 
 /// Records that a restore has started or finished.
-package struct RecordRestore: Command {
+@Wire package struct RecordRestore: Command {
     package static let rules = CommandRules(
         tag: 173, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
     /// See `Restore.source`.
-    package let source: String
+    @Limit(Restore.maxSourceBytes) package let source: String
     package let isFinished: Bool
-
-    package init(source: String, isFinished: Bool) {
-        self.source = source
-        self.isFinished = isFinished
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case restoreRecorded = 173
@@ -70,49 +59,10 @@ package struct RecordRestore: Command {
 }
 
 /// Returns the latest restore, or `.absent` if there never was one.
-package struct RestoreQuery: Query {
-    package static let rules = QueryRules(tag: 173, answerTag: 173, mayAnswerFromMemory: true)
-
-    package init() {}
+@Wire package struct RestoreQuery: Query {
+    package static let rules = QueryRules(tag: 173, mayAnswerFromMemory: true)
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Restore> {
         try view.restore().map { .found($0) } ?? .absent
     }
-}
-
-extension Restore: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.writeString(self.source)
-        writer.write(self.epoch.rawValue)
-        writer.write(self.started)
-        writer.write(self.isFinished)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.source = try reader.readString(field: "source", limit: Self.maxSourceBytes)
-        self.epoch = Epoch(try reader.read())
-        self.started = try reader.readTimestamp()
-        self.isFinished = try reader.readBool()
-    }
-}
-
-extension RecordRestore: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeString(self.source)
-        writer.write(self.isFinished)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.source = try reader.readString(field: "source", limit: Restore.maxSourceBytes)
-        self.isFinished = try reader.readBool()
-    }
-}
-
-extension RestoreQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {}
-    package init(from reader: inout ByteReader) throws(FormatError) {}
 }

@@ -3,18 +3,13 @@ import Primitives
 import Wire
 
 /// Gives up unused slots, so that the group can import their rows from a backup. See `Restore`.
-package struct VacateSlots: Command {
+@Wire package struct VacateSlots: Command {
     package static let rules = CommandRules(
         tag: 174, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let slots: SlotRange
     /// The restore's epoch.
     package let epoch: Epoch
-
-    package init(slots: SlotRange, epoch: Epoch) {
-        self.slots = slots
-        self.epoch = epoch
-    }
 
     package typealias Outcome = Vacancy
 
@@ -48,35 +43,14 @@ package enum Vacancy: UInt8, CommandOutcome {
 }
 
 /// Returns the outcome that `VacateSlots` would have.
-package struct VacancyQuery: Query {
-    package static let rules = QueryRules(tag: 174, answerTag: 174, mayAnswerFromMemory: false)
+@Wire package struct VacancyQuery: Query {
+    package static let rules = QueryRules(tag: 174, mayAnswerFromMemory: false)
 
-    package let command: VacateSlots
-
-    package init(_ command: VacateSlots) { self.command = command }
+    @Label("_") package let command: VacateSlots
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Vacancy> {
         let slots = self.command.slots
         return .found(
             try view.vacancy(of: slots, try view.ownerships(of: slots), for: self.command.epoch))
-    }
-}
-
-extension VacateSlots: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.slots)
-        writer.write(self.epoch.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()))
-    }
-}
-
-extension VacancyQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.command) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try VacateSlots(from: &reader))
     }
 }

@@ -6,7 +6,7 @@ import Wire
 ///
 /// A rewind moves current content into the history. In a full one, that would be refused, or evict
 /// the versions that later steps restore. Current content is at most the quota, so twice suffices.
-package struct ExtendAllowance: DriveCommand {
+@Wire package struct ExtendAllowance: DriveCommand {
     package static let rules = CommandRules(
         tag: 138, scope: .dataGroups, proposer: .edge, isIdempotent: true)
     package static let duration: Duration = .seconds(600)
@@ -35,19 +35,5 @@ package struct ExtendAllowance: DriveCommand {
         guard let item = found.item else { return .driveRefused(.noSuchItem) }
         tree.drive.allowanceExtendedUntil = entry.now + Self.duration
         return try tree.report(item, in: found.folders, for: self.subject, as: nil)
-    }
-}
-
-extension ExtendAllowance: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        self.init(for: try ItemPath(from: &reader), in: drive, by: subject)
     }
 }

@@ -5,15 +5,15 @@ import Wire
 /// Returns one page of what a `RewindPlan` needs to know about a folder: its subfolders, the files
 /// that have changed since a time, and the tombstones since then. It covers the trash too, and
 /// omits history that is hidden from the subject.
-package struct HistoryQuery: Query {
-    package static let rules = QueryRules(tag: 136, answerTag: 136, mayAnswerFromMemory: false)
+@Wire package struct HistoryQuery: Query {
+    package static let rules = QueryRules(tag: 136, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     package let folder: ItemNumber
     package let time: Timestamp
     /// The previous page's `next`, or empty for the first page.
-    package let start: [HistoryPosition]
+    @Limit(CatalogLimits.itemDepth + 1) package let start: [HistoryPosition]
     /// Whether to read all old versions of the changed files, for a `RewindActivity`.
     package var listsOverwrites = false
 
@@ -179,24 +179,5 @@ extension ItemAccess {
         var access = self
         if let moved = child.shared { access.narrow(to: moved) }
         return child.isPresent || access.seesHistory(at: child.placedChange) ? access : nil
-    }
-}
-
-extension HistoryQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.folder.rawValue)
-        writer.write(self.time)
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.writeMessages(self.start)
-        writer.write(self.listsOverwrites)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            below: ItemNumber(rawValue: try reader.read()), since: try reader.readTimestamp(),
-            in: try BucketName(from: &reader), for: try Subject(from: &reader),
-            start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth + 1))
-        self.listsOverwrites = try reader.readBool()
     }
 }

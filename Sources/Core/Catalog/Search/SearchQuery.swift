@@ -3,21 +3,20 @@ import Primitives
 import Wire
 
 /// Returns one page of the items in a drive that match a search, from the drive's `SearchIndex`.
-package struct SearchQuery: Query {
-    package static let rules = QueryRules(tag: 75, answerTag: 75, mayAnswerFromMemory: false)
+@Wire package struct SearchQuery: Query {
+    package static let rules = QueryRules(tag: 75, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     /// The items to search below, at most `CatalogLimits.mountsPerUser`. Those that the subject
     /// can't read are ignored.
-    package let tops: [ItemNumber]
+    @Limit(CatalogLimits.mountsPerUser) package let tops: [ItemNumber]
     /// Whether `tops` can be results too. The drive's root never is.
     package var includesTops = false
     package let terms: SearchTerms
     /// The position of the previous page's last result, which may be in another drive.
     package var after: SearchPosition?
-    /// At most `CatalogLimits.listPage`.
-    package var limit = CatalogLimits.listPage
+    @Limit(CatalogLimits.listPage) package var limit: Int = CatalogLimits.listPage
 
     package init(
         _ terms: SearchTerms, below tops: [ItemNumber], in drive: BucketName,
@@ -81,8 +80,8 @@ package struct SearchQuery: Query {
 }
 
 /// One page of a drive's search results.
-package struct SearchPage: Equatable, Sendable {
-    package enum Status: UInt8, Sendable {
+@Wire package struct SearchPage: WireMessage, Equatable {
+    package enum Status: UInt8, WireMessage {
         case ready = 0
         /// The index is being built. Each repetition of the query continues that work.
         case indexing = 1
@@ -91,21 +90,21 @@ package struct SearchPage: Equatable, Sendable {
     }
 
     /// Unless it is `.ready`, the page is empty.
-    package fileprivate(set) var status = Status.ready
+    package fileprivate(set) var status: Status = .ready
     package fileprivate(set) var results = Page<SearchResult, SearchPosition>()
     /// The number of results on all pages.
-    package fileprivate(set) var total = 0
+    @Limit(Int.max) package fileprivate(set) var total = 0
 }
 
-package struct SearchResult: Equatable, Sendable {
+@Wire package struct SearchResult: WireMessage, Equatable {
     package let place: LocatedItem
     package let position: SearchPosition
 }
 
 /// A result's position among the results from all drives. Lesser positions come first.
-package struct SearchPosition: Comparable, Sendable {
+@Wire package struct SearchPosition: WireMessage, Comparable {
     /// The position within a drive: the best match first, and then the newest.
-    struct Key: Comparable, Sendable {
+    @Wire struct Key: WireMessage, Comparable {
         let rank: UInt8
         let milliseconds: Int64
         let number: ItemNumber
@@ -124,75 +123,5 @@ package struct SearchPosition: Comparable, Sendable {
 
     package static func < (a: Self, b: Self) -> Bool {
         a.key == b.key ? a.drive < b.drive : a.key < b.key
-    }
-}
-
-extension SearchQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.writeArray(self.tops) { $0.write($1.rawValue) }
-        writer.write(self.terms)
-        writer.write(self.includesTops)
-        writer.writeOptionalMessage(self.after)
-        writer.write(UInt32(self.limit))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.drive = try BucketName(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.tops = try reader.readArray(field: "tops", limit: CatalogLimits.mountsPerUser) {
-            (reader) throws(FormatError) in ItemNumber(rawValue: try reader.read())
-        }
-        self.terms = try SearchTerms(from: &reader)
-        self.includesTops = try reader.readBool()
-        self.after = try reader.readOptionalMessage()
-        self.limit = try reader.readPageLimit(CatalogLimits.listPage)
-    }
-}
-
-extension SearchPage: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.status.rawValue)
-        writer.write(self.results)
-        writer.write(UInt32(clamping: self.total))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let status = Status(rawValue: try reader.read()) else {
-            throw .invalid(field: "status", offset: at)
-        }
-        self.status = status
-        self.results = try Page(from: &reader)
-        self.total = Int(try reader.read(UInt32.self))
-    }
-}
-
-extension SearchResult: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.place)
-        writer.write(self.position)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.place = try LocatedItem(from: &reader)
-        self.position = try SearchPosition(from: &reader)
-    }
-}
-
-extension SearchPosition: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.key.rank)
-        writer.write(self.key.milliseconds)
-        writer.write(self.key.number.rawValue)
-        writer.write(self.drive)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.key = Key(
-            rank: try reader.read(), milliseconds: try reader.read(),
-            number: ItemNumber(rawValue: try reader.read()))
-        self.drive = try BucketName(from: &reader)
     }
 }

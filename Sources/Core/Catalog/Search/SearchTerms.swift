@@ -2,9 +2,9 @@ import Primitives
 import Wire
 
 /// What a search looks for, and how it sorts the results.
-package struct SearchTerms: Equatable, Sendable {
+@Wire package struct SearchTerms: WireMessage, Equatable {
     /// The sort order, which also selects the date that `from` and `until` apply to.
-    package enum Order: UInt8, CaseIterable, Sendable {
+    package enum Order: UInt8, CaseIterable, WireMessage {
         /// The best matching names first, and then like `modified`.
         case relevance = 0
         /// The latest `Item.modified` first.
@@ -18,21 +18,18 @@ package struct SearchTerms: Equatable, Sendable {
     package static let maxTextBytes = CatalogLimits.itemNameBytes.upperBound
 
     /// The words that a name must contain, in any order. Case and accents are ignored.
-    package let text: String
+    @Label("_") @Limit(Self.maxTextBytes) package private(set) var text = ""
     /// The types to find, or empty for all.
-    package var types: [ItemType] = []
+    @Limit(ItemType.allCases.count) package var types: [ItemType] = []
     /// The earliest date to find.
     package var from: Timestamp?
     /// The first date that is too late.
     package var until: Timestamp?
-    package var order = Order.relevance
-
-    /// - Parameter text: At most `maxTextBytes` long.
-    package init(_ text: String = "") { self.text = text }
+    package var order: Order = .relevance
 }
 
 /// The types by which a search can filter. The files API exposes the case names.
-package enum ItemType: UInt8, CaseIterable, Sendable {
+package enum ItemType: UInt8, CaseIterable, WireMessage {
     case folder, image, video, audio, pdf, document, spreadsheet, presentation, archive, other
 
     /// Classifies a file by its extension, or else by the media type that its uploader stated.
@@ -70,28 +67,5 @@ package enum ItemType: UInt8, CaseIterable, Sendable {
         case .presentation: "key odp pps ppsx ppt pptx"
         case .archive: "7z bz2 gz rar tar tgz xz zip zst"
         }
-    }
-}
-
-extension SearchTerms: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeString(self.text)
-        writer.writeBytes(self.types.map(\.rawValue))
-        writer.writeOptional(self.from) { $0.write($1) }
-        writer.writeOptional(self.until) { $0.write($1) }
-        writer.write(self.order.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        self.init(try reader.readString(field: "text", limit: Self.maxTextBytes))
-        let types = try reader.readBytes(field: "types", limit: ItemType.allCases.count)
-        self.types = types.compactMap(ItemType.init(rawValue:))
-        self.from = try reader.readBool() ? try reader.readTimestamp() : nil
-        self.until = try reader.readBool() ? try reader.readTimestamp() : nil
-        guard let order = Order(rawValue: try reader.read()), self.types.count == types.count else {
-            throw .invalid(field: "search terms", offset: at)
-        }
-        self.order = order
     }
 }

@@ -4,19 +4,24 @@ import Wire
 
 extension CatalogView {
     /// Returns up to `limit` undelivered notices from the slots that the group owns.
-    package func shareNotices(limit: Int) throws(StoreError) -> [ShareNotice] {
-        try self.ownedRows(.shareNotice, limit: limit) { $0.item.drive.slot }
+    package func shareNotices(
+        after last: ShareNotice? = nil, limit: Int
+    ) throws(StoreError) -> [ShareNotice] {
+        let key = last.map { CatalogKeys.shareNotice($0) }
+        return try self.ownedRows(.shareNotice, after: key, limit: limit) { $0.item.drive.slot }
     }
 
     /// Returns up to `limit` queued notifications from the slots that the group owns.
-    package func queuedNotifications(limit: Int) throws(StoreError) -> [UserNotification] {
-        try self.ownedRows(.notification, limit: limit) { $0.origin.slot }
+    package func queuedNotifications(
+        after last: UserNotification? = nil, limit: Int
+    ) throws(StoreError) -> [UserNotification] {
+        try self.ownedRows(.notification, after: last?.topic, limit: limit) { $0.origin.slot }
     }
 
     private func ownedRows<Row: WireMessage>(
-        _ kind: CatalogKeys.Kind, limit: Int, slot: (Row) -> Slot
+        _ kind: CatalogKeys.Kind, after key: [UInt8]?, limit: Int, slot: (Row) -> Slot
     ) throws(StoreError) -> [Row] {
-        let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: [kind.rawValue]))
+        let cursor = self.scan([kind.rawValue], after: key)
         var rows: [Row] = []
         while rows.count < limit, let pair = try cursor.next() {
             let row: Row = try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Changes the settings of a shared link. Its URL stays the same.
-package struct ChangeDriveLink: DriveCommand {
+@Wire package struct ChangeDriveLink: DriveCommand {
     package static let rules = CommandRules(tag: 84, scope: .dataGroups, proposer: .edge)
 
     package let token: TokenHash
@@ -54,16 +54,14 @@ package struct ChangeDriveLink: DriveCommand {
 }
 
 /// New settings for a link. A `nil` property leaves its setting unchanged.
-package struct LinkChanges: Equatable, Sendable {
-    package var label: String?
+@Wire package struct LinkChanges: WireMessage, Equatable {
+    @Limit(CatalogLimits.userLabelBytes) package var label: String?
     package var role: DriveRole?
     /// The new lifetime, counted from when the command is applied.
     package var lifetimeSeconds: NewSetting<UInt32>?
     package var password: NewSetting<PasswordRecord>?
     package var maxDownloads: NewSetting<UInt32>?
-    package var title: String?
-
-    package init() {}
+    @Limit(CatalogLimits.userLabelBytes) package var title: String?
 }
 
 /// The new value of an optional setting. `none` clears the setting.
@@ -81,6 +79,31 @@ package enum NewSetting<Value: Equatable & Sendable>: Equatable, Sendable {
     }
 }
 
+/// A value that a `NewSetting` can encode. Unlike a `WireMessage`, it may be an integer.
+package protocol EncodableSetting {
+    func encode(into writer: inout ByteWriter)
+    init(from reader: inout ByteReader) throws(FormatError)
+}
+
+extension PasswordRecord: EncodableSetting {}
+extension Timestamp: EncodableSetting {}
+
+extension UInt32: EncodableSetting {
+    package func encode(into writer: inout ByteWriter) { writer.write(self) }
+    package init(from reader: inout ByteReader) throws(FormatError) { self = try reader.read() }
+}
+
+extension NewSetting: WireMessage where Value: EncodableSetting {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.value != nil)
+        self.value?.encode(into: &writer)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self = try reader.readBool() ? .value(Value(from: &reader)) : .none
+    }
+}
+
 extension DriveLink {
     fileprivate mutating func change(_ changes: LinkChanges, now: Timestamp) {
         if let label = changes.label { self.label = label }
@@ -93,57 +116,5 @@ extension DriveLink {
         if let limit = changes.maxDownloads { self.terms.maxDownloads = limit.value }
         // Downloads are only tracked while there is a limit.
         if self.terms.maxDownloads == nil { self.downloads = [] }
-    }
-}
-
-extension ChangeDriveLink: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.token)
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.changes)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let token = try TokenHash(from: &reader)
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        self.init(token, in: drive, by: subject, try LinkChanges(from: &reader))
-    }
-}
-
-extension LinkChanges: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeOptional(self.label) { $0.writeString($1) }
-        writer.writeOptional(self.role) { $0.write($1.rawValue) }
-        writer.writeOptional(self.lifetimeSeconds) { writer, lifetime in
-            writer.writeOptional(lifetime.value) { $0.write($1) }
-        }
-        writer.writeOptional(self.password) { $0.writeOptionalMessage($1.value) }
-        writer.writeOptional(self.maxDownloads) { writer, limit in
-            writer.writeOptional(limit.value) { $0.write($1) }
-        }
-        if let title { writer.writeString(title) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        func number(_ reader: inout ByteReader) throws(FormatError) -> NewSetting<UInt32> {
-            NewSetting(
-                try reader.readOptional { (reader) throws(FormatError) in
-                    try reader.read(UInt32.self)
-                })
-        }
-        self.label = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes)
-        }
-        self.role = try reader.readOptional { (reader) throws(FormatError) in
-            try DriveRole(from: &reader)
-        }
-        self.lifetimeSeconds = try reader.readOptional(number)
-        self.password = try reader.readOptional { (reader) throws(FormatError) in
-            NewSetting(try reader.readOptionalMessage(PasswordRecord.self))
-        }
-        self.maxDownloads = try reader.readOptional(number)
-        if reader.remaining > 0 { self.title = try reader.readLinkTitle() }
     }
 }

@@ -6,13 +6,15 @@ import Wire
 ///
 /// Requests through a link act as its creator, restricted to this item and the link's role. The
 /// link therefore stops working when the creator loses access.
-package struct DriveLink: Equatable, Sendable {
+@Wire package struct DriveLink: WireMessage, Equatable {
+    static let maxSecretBytes = 128
+
     /// The hash of the link's secret.
     package let token: TokenHash
     package let item: DriveItem
     package let creator: UserName
     /// A name that the creator chose for the link.
-    package internal(set) var label: String
+    @Limit(CatalogLimits.userLabelBytes) package internal(set) var label: String
     package let created: Timestamp
     /// When the link expires, or `nil` if it never does.
     package internal(set) var expires: Timestamp?
@@ -20,11 +22,12 @@ package struct DriveLink: Equatable, Sendable {
     package internal(set) var password: PasswordRecord?
     package var terms = DriveLinkTerms()
     /// The counted downloads, oldest first. Empty unless there is a download limit.
+    @Limit(CatalogLimits.downloadsPerLink)
     package internal(set) var downloads: [CountedDownload] = []
-    /// The link's secret, encrypted under the drive's key. Links from older releases have none.
-    package internal(set) var encryptedSecret: [UInt8]?
+    /// The link's secret, encrypted under the drive's key.
+    @Limit(Self.maxSecretBytes) package internal(set) var encryptedSecret: [UInt8] = []
     /// The heading of a file request, or empty. Unlike the label, visitors see it.
-    package internal(set) var title = ""
+    @Limit(CatalogLimits.userLabelBytes) package internal(set) var title = ""
 
     /// The subject under which requests through the link are authorized.
     package var subject: Subject {
@@ -37,13 +40,11 @@ package struct DriveLink: Equatable, Sendable {
     package var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(8)) }
 }
 
-/// The permissions of a shared link. The defaults also apply to links from older releases.
-package struct DriveLinkTerms: Equatable, Sendable {
-    package var role = DriveRole.viewer
+/// The permissions of a shared link.
+@Wire package struct DriveLinkTerms: WireMessage, Equatable {
+    package var role: DriveRole = .viewer
     /// The download limit, at most `CatalogLimits.downloadsPerLink`, or `nil` for unlimited.
     package var maxDownloads: UInt32?
-
-    package init() {}
 }
 
 /// The shared links, by the hash of their secret.
@@ -66,25 +67,32 @@ enum DriveLinkRows: SlotRowKind {
     }
 
     static func expire(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
-        try self.delete(try CatalogView.decode(value, of: CatalogFamilies.rows, key), in: entry)
+        try self.delete([try CatalogView.decode(value, of: CatalogFamilies.rows, key)], in: entry)
     }
 
-    /// Deletes a link, and aborts the uploads that can't be finished without it.
-    static func delete(_ link: DriveLink, in entry: OpenEntry) throws(StoreError) {
-        let drive = link.item.drive
-        try entry.slotRows.set(
-            Self.self, CatalogKeys.driveLink(link.token, in: drive.slot), to: nil)
-        guard link.terms.role == .uploader else { return }
-        let uploads = try entry.view.fileUploads(in: drive) {
-            $0.finished == nil && $0.user == link.creator
-                && $0.plan.fingerprint?.starts(with: link.uploadPrefix) == true
+    /// Deletes links of one drive, and aborts the uploads that can't be finished without them.
+    static func delete(_ links: [DriveLink], in entry: OpenEntry) throws(StoreError) {
+        for link in links {
+            try entry.slotRows.set(
+                Self.self, CatalogKeys.driveLink(link.token, in: link.item.drive.slot), to: nil)
+        }
+        let requests = links.filter { $0.terms.role == .uploader }
+        guard let drive = requests.first?.item.drive else { return }
+        // A scan for each link could exceed the command's row budget.
+        let uploads = try entry.view.fileUploads(in: drive) { upload in
+            guard upload.finished == nil, let fingerprint = upload.plan.fingerprint else {
+                return false
+            }
+            return requests.contains {
+                upload.user == $0.creator && fingerprint.starts(with: $0.uploadPrefix)
+            }
         }
         for upload in uploads { try entry.uploads.abort(UploadName(bucket: drive, id: upload.id)) }
     }
 }
 
 /// Creates a shared link to an item.
-package struct CreateDriveLink: DriveCommand {
+@Wire package struct CreateDriveLink: DriveCommand {
     package static let rules = CommandRules(
         tag: 75, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -93,15 +101,15 @@ package struct CreateDriveLink: DriveCommand {
     package let subject: Subject
     package let path: ItemPath
     package let token: TokenHash
-    package let label: String
+    @Limit(CatalogLimits.userLabelBytes) package let label: String
     /// The link's lifetime, or `nil` if it never expires.
     package let lifetimeSeconds: UInt32?
     package let password: PasswordRecord?
     package var terms = DriveLinkTerms()
     /// See `DriveLink.encryptedSecret`.
-    package var encryptedSecret: [UInt8]?
+    @Limit(DriveLink.maxSecretBytes) package var encryptedSecret: [UInt8] = []
     /// See `DriveLink.title`.
-    package var title = ""
+    @Limit(CatalogLimits.userLabelBytes) package var title = ""
 
     package init(
         _ token: TokenHash, to path: ItemPath, in drive: BucketName,
@@ -154,7 +162,7 @@ package struct CreateDriveLink: DriveCommand {
 }
 
 /// Revokes a shared link.
-package struct DeleteDriveLink: ScopedCommand {
+@Wire package struct DeleteDriveLink: ScopedCommand {
     package static let rules = CommandRules(
         tag: 76, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
@@ -185,7 +193,7 @@ package struct DeleteDriveLink: ScopedCommand {
         else { return .noSuchLink }
         let found = try entry.view.drive(self.drive).find(ItemPath(from: link.item.number))
         guard try self.mayDelete(link, to: found.items, entry) else { return .noSuchLink }
-        try DriveLinkRows.delete(link, in: entry)
+        try DriveLinkRows.delete([link], in: entry)
         entry.invalidateAccess(to: self.drive)
         if let item = found.item, let tree = try entry.tree(of: self.drive) {
             try entry.audit(
@@ -203,134 +211,5 @@ package struct DeleteDriveLink: ScopedCommand {
         guard let owner = try drive.owner() else { return false }
         let access = try drive.access(of: self.subject, to: items, ownedBy: owner)
         return access?.role == .manager
-    }
-}
-
-extension CreateDriveLink: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.token)
-        writer.writeString(self.label)
-        writer.writeOptional(self.lifetimeSeconds) { $0.write($1) }
-        writer.writeOptionalMessage(self.password)
-        let hasSecretField = self.encryptedSecret != nil || !self.title.isEmpty
-        if self.terms != DriveLinkTerms() || hasSecretField { writer.write(self.terms) }
-        if hasSecretField { writer.writeBytes(self.encryptedSecret ?? []) }
-        if !self.title.isEmpty { writer.writeString(self.title) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        self.init(
-            try TokenHash(from: &reader), to: path, in: drive, by: subject,
-            label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
-            lifetimeSeconds: try reader.readOptional { (reader) throws(FormatError) in
-                try reader.read()
-            },
-            password: try reader.readOptionalMessage())
-        if reader.remaining > 0 { self.terms = try DriveLinkTerms(from: &reader) }
-        if reader.remaining > 0 { self.encryptedSecret = try reader.readLinkSecret() }
-        if reader.remaining > 0 { self.title = try reader.readLinkTitle() }
-    }
-}
-
-extension ByteReader {
-    private static let maxLinkSecretBytes = 128
-
-    fileprivate mutating func readLinkSecret() throws(FormatError) -> [UInt8]? {
-        let secret = try self.readBytes(field: "link secret", limit: Self.maxLinkSecretBytes)
-        return secret.isEmpty ? nil : Array(secret)
-    }
-
-    mutating func readLinkTitle() throws(FormatError) -> String {
-        try self.readString(field: "title", limit: CatalogLimits.userLabelBytes)
-    }
-}
-
-extension DriveLinkTerms: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.role.rawValue)
-        writer.writeOptional(self.maxDownloads) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.role = try DriveRole(from: &reader)
-        self.maxDownloads = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.read()
-        }
-    }
-}
-
-extension DeleteDriveLink: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.token)
-        writer.write(self.drive)
-        writer.write(self.subject)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let token = try TokenHash(from: &reader)
-        let drive = try BucketName(from: &reader)
-        self.init(token, in: drive, by: try Subject(from: &reader))
-    }
-}
-
-extension DriveLink: WireMessage {
-    /// Version 2 appends the terms and the downloads. A link with default terms and no secret is
-    /// written as version 1.
-    private static let versionWithTerms: UInt8 = 2
-    /// Version 3 adds the content hash and the remaining bytes to each download.
-    private static let versionWithByteCounts: UInt8 = 3
-    /// Version 4 appends the encrypted secret.
-    private static let versionWithSecret: UInt8 = 4
-    /// Version 5 appends the title. The secret is empty if there is none.
-    private static let versionWithTitle: UInt8 = 5
-
-    package func encode(into writer: inout ByteWriter) {
-        var version = self.terms == DriveLinkTerms() ? 1 : Self.versionWithByteCounts
-        if self.encryptedSecret != nil { version = Self.versionWithSecret }
-        if !self.title.isEmpty { version = Self.versionWithTitle }
-        writer.write(version)
-        writer.write(self.token)
-        writer.write(self.item)
-        writer.write(self.creator)
-        writer.writeString(self.label)
-        writer.write(self.created)
-        writer.writeOptional(self.expires) { $0.write($1) }
-        writer.writeOptionalMessage(self.password)
-        guard version >= Self.versionWithTerms else { return }
-        writer.write(self.terms)
-        writer.writeMessages(self.downloads)
-        if version >= Self.versionWithSecret { writer.writeBytes(self.encryptedSecret ?? []) }
-        if version >= Self.versionWithTitle { writer.writeString(self.title) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.versionWithTitle)
-        self.init(
-            token: try TokenHash(from: &reader), item: try DriveItem(from: &reader),
-            creator: try UserName(from: &reader),
-            label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
-            created: try reader.readTimestamp(),
-            expires: try reader.readOptional { (reader) throws(FormatError) in
-                try reader.readTimestamp()
-            },
-            password: try reader.readOptionalMessage())
-        guard version >= Self.versionWithTerms else { return }
-        self.terms = try DriveLinkTerms(from: &reader)
-        let limit = CatalogLimits.downloadsPerLink
-        if version >= Self.versionWithByteCounts {
-            self.downloads = try reader.readMessages(field: "downloads", limit: limit)
-        } else {
-            let old: [CountedDownloadVersion2] = try reader.readMessages(
-                field: "downloads", limit: limit)
-            self.downloads = old.map(\.download)
-        }
-        if version >= Self.versionWithSecret { self.encryptedSecret = try reader.readLinkSecret() }
-        if version >= Self.versionWithTitle { self.title = try reader.readLinkTitle() }
     }
 }

@@ -3,17 +3,12 @@ import Primitives
 import Wire
 
 /// Looks up a shared link by token. The result is absent if the link has expired or was revoked.
-package struct DriveLinkQuery: Query {
-    package static let rules = QueryRules(tag: 73, answerTag: 73, mayAnswerFromMemory: true)
+@Wire package struct DriveLinkQuery: Query {
+    package static let rules = QueryRules(tag: 73, mayAnswerFromMemory: true)
 
-    package let token: TokenHash
+    @Label("_") package let token: TokenHash
     /// The slot that is encoded in the link's secret.
-    package let tokenSlot: Slot
-
-    package init(_ token: TokenHash, in slot: Slot) {
-        self.token = token
-        self.tokenSlot = slot
-    }
+    @Label("in") package let tokenSlot: Slot
 
     package var slot: Slot? { self.tokenSlot }
 
@@ -28,8 +23,8 @@ package struct DriveLinkQuery: Query {
 }
 
 /// Returns the shared links to an item.
-package struct DriveLinksQuery: Query {
-    package static let rules = QueryRules(tag: 74, answerTag: 74, mayAnswerFromMemory: false)
+@Wire package struct DriveLinksQuery: Query {
+    package static let rules = QueryRules(tag: 74, mayAnswerFromMemory: false)
 
     package let path: ItemPath
     package let drive: BucketName
@@ -54,21 +49,11 @@ package struct DriveLinksQuery: Query {
         else { return .absent }
         return .found(try view.links(to: DriveItem(item.number, in: self.drive)))
     }
-
-    package static func write(_ answer: [DriveLink], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(
-        from reader: inout ByteReader
-    ) throws(FormatError) -> [DriveLink] {
-        try reader.readMessages(field: "links", limit: CatalogLimits.linksPerItem)
-    }
 }
 
 /// Returns one page of the shared links to any item of a drive.
-package struct AllDriveLinksQuery: PagedQuery {
-    package static let rules = QueryRules(tag: 89, answerTag: 89, mayAnswerFromMemory: false)
+@Wire package struct AllDriveLinksQuery: PagedQuery {
+    package static let rules = QueryRules(tag: 89, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     /// The requesting user, who must be a manager of the root.
@@ -97,45 +82,5 @@ package struct AllDriveLinksQuery: PagedQuery {
             try budget.page(at: CatalogKeys.links(in: self.drive), after: self.after?.bytes) {
                 (row) throws(StoreError) in try view.link(indexedAs: row.key, in: self.drive)
             })
-    }
-}
-
-extension AllDriveLinksQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.writeOptionalMessage(self.after)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        self.init(in: drive, for: try Subject(from: &reader))
-        self.after = try reader.readOptionalMessage()
-    }
-}
-
-extension DriveLinkQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.token)
-        writer.write(self.tokenSlot.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let token = try TokenHash(from: &reader)
-        self.init(token, in: Slot(rawValue: try reader.read()))
-    }
-}
-
-extension DriveLinksQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.path)
-        writer.write(self.drive)
-        writer.write(self.subject)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let path = try ItemPath(from: &reader)
-        let drive = try BucketName(from: &reader)
-        self.init(to: path, in: drive, for: try Subject(from: &reader))
     }
 }

@@ -3,13 +3,11 @@ import Wire
 
 /// The names that a user's mounts previously had. A device may still have a folder with such a
 /// name, and its files must not end up in a different share.
-package struct FormerNames: Equatable, Sendable {
-    /// Hashes of each `ItemName.key`, oldest first. At most `CatalogLimits.formerMountNames`.
-    private var hashes: [UInt64] = []
+@Wire package struct FormerNames: WireMessage, Equatable {
+    /// Hashes of each `ItemName.key`, oldest first.
+    @Limit(CatalogLimits.formerMountNames) private var hashes: [UInt64] = []
 
     package init() {}
-
-    var isEmpty: Bool { self.hashes.isEmpty }
 
     /// Returns whether a mount had this name, ignoring case. Hash collisions cause very rare false
     /// positives.
@@ -25,22 +23,5 @@ package struct FormerNames: Equatable, Sendable {
             (self.hashes.filter { !added.contains($0) } + added).suffix(
                 CatalogLimits.formerMountNames))
         return next
-    }
-}
-
-/// An empty list is never encoded.
-extension FormerNames: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeArray(self.hashes) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        self.hashes = try reader.readArray(
-            field: "former names", limit: CatalogLimits.formerMountNames
-        ) {
-            (reader) throws(FormatError) in try reader.read()
-        }
-        guard !self.isEmpty else { throw .invalid(field: "former names", offset: at) }
     }
 }

@@ -4,8 +4,8 @@ import Wire
 
 /// Returns one page of the grants on an item and its visible ancestors, from the top down, or,
 /// without a path, of all grants in the drive.
-package struct GrantsQuery: PagedQuery {
-    package static let rules = QueryRules(tag: 72, answerTag: 72, mayAnswerFromMemory: false)
+@Wire package struct GrantsQuery: PagedQuery {
+    package static let rules = QueryRules(tag: 72, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     /// The requesting user, who must be a manager.
@@ -65,38 +65,8 @@ package struct GrantsQuery: PagedQuery {
 }
 
 /// A grant, with its item and recipient.
-package struct ItemGrant: Equatable, Sendable {
+@Wire package struct ItemGrant: WireMessage, Equatable {
     package let place: LocatedItem
     package let recipient: UserName
     package let grant: Grant
-}
-
-extension GrantsQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.writeOptionalMessage(self.path)
-        writer.writeOptionalMessage(self.after)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.drive = try BucketName(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.path = try reader.readOptionalMessage()
-        self.after = try reader.readOptionalMessage()
-    }
-}
-
-extension ItemGrant: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.place)
-        writer.write(self.recipient)
-        writer.write(self.grant)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            place: try LocatedItem(from: &reader), recipient: try UserName(from: &reader),
-            grant: try Grant(from: &reader))
-    }
 }

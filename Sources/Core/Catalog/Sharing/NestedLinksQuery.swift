@@ -4,13 +4,13 @@ import Wire
 
 /// Returns one page of the links to an item and its descendants, which a move to another drive
 /// would revoke. Editors may perform such a move, but only see the number of links.
-package struct NestedLinksQuery: Query {
-    package static let rules = QueryRules(tag: 221, answerTag: 221, mayAnswerFromMemory: false)
+@Wire package struct NestedLinksQuery: Query {
+    package static let rules = QueryRules(tag: 221, mayAnswerFromMemory: false)
 
     package let item: DriveItem
     package let subject: Subject
     /// The previous page's `next`, or empty for the first page.
-    package let start: [UInt8]
+    @Limit(NestedLinks.maxStartBytes) package let start: [UInt8]
 
     package init(below item: DriveItem, for subject: some SubjectConvertible, start: [UInt8] = []) {
         self.item = item
@@ -35,7 +35,10 @@ package struct NestedLinksQuery: Query {
 }
 
 /// One page of the links to an item and its descendants.
-package struct NestedLinks: Equatable, Sendable {
+@Wire package struct NestedLinks: WireMessage, Equatable {
+    /// The start of a page is an item number followed by a link's token.
+    static let maxStartBytes = 8 + TokenHash.bytes
+
     package let count: UInt32
     /// The links, or empty unless the subject is a manager.
     package let links: Page<DriveLink, KeySuffix>
@@ -70,38 +73,5 @@ extension DriveView {
             for step in ancestors { isBelow[step] = isMatch }
             return isMatch ? link : nil
         }
-    }
-}
-
-extension ByteReader {
-    /// Reads the start of a page of nested links: an item number followed by a link's token.
-    mutating func readLinkPageStart() throws(FormatError) -> [UInt8] {
-        Array(try self.readBytes(field: "start", limit: 8 + TokenHash.bytes))
-    }
-}
-
-extension NestedLinksQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.item)
-        writer.write(self.subject)
-        writer.writeBytes(self.start)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let item = try DriveItem(from: &reader)
-        let subject = try Subject(from: &reader)
-        self.init(below: item, for: subject, start: try reader.readLinkPageStart())
-    }
-}
-
-extension NestedLinks: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.count)
-        writer.write(self.links)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.count = try reader.read()
-        self.links = try Page(from: &reader)
     }
 }

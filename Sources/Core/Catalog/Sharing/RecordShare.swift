@@ -4,12 +4,11 @@ import Wire
 
 /// Applies a `ShareNotice` from a drive's group to the recipient's list of shares. A new share is
 /// pending, and the recipient is notified.
-package struct RecordShare: Command {
+@Wire package struct RecordShare: Command {
     package static let rules = CommandRules(
         tag: 73, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let notice: ShareNotice
-    package init(_ notice: ShareNotice) { self.notice = notice }
+    @Label("_") package let notice: ShareNotice
 
     package enum Outcome: UInt8, CommandOutcome {
         case shareRecorded = 58
@@ -43,7 +42,7 @@ package struct RecordShare: Command {
 }
 
 /// Accepts or declines a share. The user's access is unaffected.
-package struct AnswerShare: ScopedCommand {
+@Wire package struct AnswerShare: ScopedCommand {
     package static let rules = CommandRules(
         tag: 74, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
@@ -90,29 +89,5 @@ package struct AnswerShare: ScopedCommand {
         try entry.slotRows.set(ShareRows.self, key, to: share.encoded)
         entry.invalidate(.drive(self.user.drive))
         return .shareRecorded
-    }
-}
-
-extension RecordShare: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.notice) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try ShareNotice(from: &reader))
-    }
-}
-
-extension AnswerShare: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.item)
-        writer.write(self.subject)
-        writer.write(self.isDeclined)
-        if let team { writer.write(team) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.item = try DriveItem(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.isDeclined = try reader.readBool()
-        self.team = reader.remaining > 0 ? try UserName(from: &reader) : nil
     }
 }

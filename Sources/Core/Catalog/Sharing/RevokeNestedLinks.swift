@@ -6,13 +6,13 @@ import Wire
 /// doesn't revive them. This is the last step of a move to another drive.
 ///
 /// Only the user who deleted the item may do this.
-package struct RevokeNestedLinks: ScopedCommand {
+@Wire package struct RevokeNestedLinks: ScopedCommand {
     package static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .edge)
 
     package let item: DriveItem
     package let subject: Subject
     /// `next` of the previous outcome, or empty for the first page.
-    package let start: [UInt8]
+    @Limit(NestedLinks.maxStartBytes) package let start: [UInt8]
 
     package init(below item: DriveItem, by subject: some SubjectConvertible, start: [UInt8] = []) {
         self.item = item
@@ -20,25 +20,10 @@ package struct RevokeNestedLinks: ScopedCommand {
         self.start = start
     }
 
-    package enum Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// `next` is the start of the next page, or empty if this was the last one.
-        case nestedLinksRevoked(next: [UInt8])
-        case forbidden
-
-        package func encode(into writer: inout ByteWriter) {
-            switch self {
-            case .nestedLinksRevoked(let next): writer.write(tag: 222) { $0.writeBytes(next) }
-            case .forbidden: writer.write(UInt8(92))
-            }
-        }
-
-        package init(from reader: inout ByteReader) throws(FormatError) {
-            switch try reader.read(UInt8.self) {
-            case 222: self = .nestedLinksRevoked(next: try reader.readLinkPageStart())
-            case 92: self = .forbidden
-            default: throw reader.unknownOutcome
-            }
-        }
+        @Tag(222) @Limit(NestedLinks.maxStartBytes) case nestedLinksRevoked(next: [UInt8])
+        @Tag(92) case forbidden
     }
 
     package var slot: Slot? { self.item.drive.slot }
@@ -55,10 +40,7 @@ package struct RevokeNestedLinks: ScopedCommand {
             guard try tree.rights(of: self.subject, to: items) != nil else { return .forbidden }
         }
         let links = try tree.view.links(below: item, from: self.start)
-        for link in links {
-            try entry.slotRows.set(
-                DriveLinkRows.self, CatalogKeys.driveLink(link.token, in: drive.slot), to: nil)
-        }
+        try DriveLinkRows.delete(links.items, in: entry)
         if !links.isEmpty {
             entry.invalidateAccess(to: drive)
             try entry.audit(
@@ -66,19 +48,5 @@ package struct RevokeNestedLinks: ScopedCommand {
                 in: drive, count: UInt32(links.count))
         }
         return .nestedLinksRevoked(next: links.next?.bytes ?? [])
-    }
-}
-
-extension RevokeNestedLinks: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.item)
-        writer.write(self.subject)
-        writer.writeBytes(self.start)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let item = try DriveItem(from: &reader)
-        let subject = try Subject(from: &reader)
-        self.init(below: item, by: subject, start: try reader.readLinkPageStart())
     }
 }

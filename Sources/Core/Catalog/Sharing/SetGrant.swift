@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Grants or revokes a role on an item. The recipient's group is informed through a `ShareNotice`.
-package struct SetGrant: DriveCommand {
+@Wire package struct SetGrant: DriveCommand {
     package static let rules = CommandRules(
         tag: 71, scope: .dataGroups, proposer: .edge)
 
@@ -108,29 +108,5 @@ package struct SetGrant: DriveCommand {
         var count = 0
         while try cursor.next() != nil { count += 1 }
         return count >= CatalogLimits.grantsPerItem
-    }
-}
-
-extension SetGrant: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.recipient)
-        writer.writeOptional(self.role) { $0.write($1.rawValue) }
-        if let expires { writer.writeOptional(expires.value) { $0.write($1) } }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.drive = try BucketName(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.path = try ItemPath(from: &reader)
-        self.recipient = try UserName(from: &reader)
-        self.role = try reader.readOptional { (reader) throws(FormatError) in
-            try DriveRole(from: &reader)
-        }
-        guard reader.remaining > 0 else { return }
-        self.expires = NewSetting(
-            try reader.readOptional { (reader) throws(FormatError) in try reader.readTimestamp() })
     }
 }

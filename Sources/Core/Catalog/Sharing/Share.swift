@@ -4,7 +4,7 @@ import Wire
 
 /// An entry in a user's list of items shared with them. It is informational: the drive's group
 /// authorizes all access.
-package struct Share: Equatable, Sendable {
+@Wire package struct Share: WireMessage, Equatable {
     /// The most recent notice.
     package let notice: ShareNotice
     package let recorded: Timestamp
@@ -14,9 +14,9 @@ package struct Share: Equatable, Sendable {
     /// The recipient's answer. In a team's row it applies to the members who haven't answered.
     package var state: ShareState
     /// The answers of a team's members, oldest first.
-    var answers: [Answer] = []
+    @Limit(Self.maxAnswers) var answers: [Answer] = []
 
-    struct Answer: Equatable {
+    @Wire struct Answer: WireMessage, Equatable {
         let member: UserName
         let isDeclined: Bool
     }
@@ -38,7 +38,7 @@ package struct Share: Equatable, Sendable {
 /// Whether a user wants a share on their devices. It doesn't affect their access.
 ///
 /// Raw values are stored and never change. The files API exposes the case names.
-package enum ShareState: UInt8, CaseIterable, Sendable {
+package enum ShareState: UInt8, CaseIterable, WireMessage {
     case accepted = 0
     case declined = 1
     /// The user hasn't answered yet.
@@ -59,16 +59,15 @@ enum ShareRows: SlotRowKind {
 }
 
 /// Returns one page of the items shared with a user, including recently revoked ones.
-package struct SharesQuery: PagedQuery {
-    package static let rules = QueryRules(tag: 71, answerTag: 71, mayAnswerFromMemory: false)
+@Wire package struct SharesQuery: PagedQuery {
+    package static let rules = QueryRules(tag: 71, mayAnswerFromMemory: false)
 
     /// The user or team that the items are shared with.
     package let user: UserName
     /// The user whose answers determine the shares' states.
     package let member: UserName
     package var after: KeySuffix?
-    /// At most `CatalogLimits.listPage`.
-    package let limit: Int
+    @Limit(CatalogLimits.listPage) package let limit: Int
 
     package init(
         with user: UserName, for member: UserName? = nil, after: KeySuffix? = nil,
@@ -91,58 +90,5 @@ package struct SharesQuery: PagedQuery {
                 (row) throws(StoreError) in
                 try row.decoded(as: Share.self).resolved(for: self.member)
             })
-    }
-}
-
-extension Share: WireMessage {
-    /// Version 2 appends `answers`, and is written only if there are any.
-    private static let formatVersion: UInt8 = 2
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.answers.isEmpty ? 1 : Self.formatVersion)
-        writer.write(self.notice)
-        writer.write(self.recorded)
-        writer.writeOptional(self.revoked) { $0.write($1) }
-        writer.write(self.state.rawValue)
-        guard !self.answers.isEmpty else { return }
-        writer.writeArray(self.answers) {
-            $0.write($1.member)
-            $0.write($1.isDeclined)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.formatVersion)
-        self.notice = try ShareNotice(from: &reader)
-        self.recorded = try reader.readTimestamp()
-        self.revoked = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.readTimestamp()
-        }
-        let at = reader.offset
-        guard let state = ShareState(rawValue: try reader.read()) else {
-            throw .invalid(field: "share state", offset: at)
-        }
-        self.state = state
-        guard version >= 2 else { return }
-        self.answers = try reader.readArray(field: "answers", limit: Self.maxAnswers) {
-            (reader) throws(FormatError) in
-            Answer(member: try UserName(from: &reader), isDeclined: try reader.readBool())
-        }
-    }
-}
-
-extension SharesQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.user)
-        writer.write(self.member)
-        writer.writeOptionalMessage(self.after)
-        writer.write(UInt32(self.limit))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            with: try UserName(from: &reader), for: try UserName(from: &reader),
-            after: try reader.readOptionalMessage(),
-            limit: try reader.readPageLimit(CatalogLimits.listPage))
     }
 }

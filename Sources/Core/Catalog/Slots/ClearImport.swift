@@ -4,7 +4,7 @@ import Wire
 
 /// Prepares to import slots. The group erases its old rows of them, a bounded number per command,
 /// and from then on refuses rows from earlier attempts.
-package struct ClearImport: Command {
+@Wire package struct ClearImport: Command {
     package static let rules = CommandRules(
         tag: 163, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
 
@@ -12,16 +12,11 @@ package struct ClearImport: Command {
     /// The epoch in which the group will adopt the slots.
     package let epoch: Epoch
 
-    package init(slots: SlotRange, epoch: Epoch) {
-        self.slots = slots
-        self.epoch = epoch
-    }
-
-    package enum Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// `isDone` is true once no rows of the slots remain.
-        case rowsErased(isDone: Bool)
+        @Tag(12) case rowsErased(isDone: Bool)
         /// The group owns one of the slots, or knows of a later attempt.
-        case staleEpoch(Epoch)
+        @Tag(9) case staleEpoch(Epoch)
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -57,33 +52,5 @@ package struct ClearImport: Command {
                 slots: self.slots, epoch: self.epoch,
                 stage: next.map { .clearing($0) } ?? .importing(batches: 0)))
         return .rowsErased(isDone: next == nil)
-    }
-}
-
-extension ClearImport: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.slots)
-        writer.write(self.epoch.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()))
-    }
-}
-
-extension ClearImport.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .rowsErased(let isDone): writer.write(tag: 12) { $0.write(isDone) }
-        case .staleEpoch(let epoch): writer.write(tag: 9) { $0.write(epoch.rawValue) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 12: self = .rowsErased(isDone: try reader.readBool())
-        case 9: self = .staleEpoch(Epoch(try reader.read()))
-        default: throw reader.unknownOutcome
-        }
     }
 }

@@ -7,13 +7,11 @@ import Wire
 /// Each kind of row has a queue, ordered by expiry. The leader proposes the first rows, and the
 /// command checks again that each has expired, or is stamped in the future and must be corrected.
 /// Without rows, it only logs the group's clock.
-package struct ExpireRows: Command {
+@Wire package struct ExpireRows: Command {
     package static let rules = CommandRules(
         tag: 170, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 
-    /// At most `CatalogLimits.expiredRowsPerCommand`.
-    package let rows: [SlotRowName]
-    package init(_ rows: [SlotRowName]) { self.rows = rows }
+    @Label("_") @Limit(CatalogLimits.expiredRowsPerCommand) package let rows: [SlotRowName]
 
     package enum Outcome: UInt8, CommandOutcome {
         case rowsExpired = 130
@@ -31,32 +29,6 @@ package struct ExpireRows: Command {
             }
         }
         return .rowsExpired
-    }
-}
-
-extension ExpireRows: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeMessages(self.rows) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            try reader.readMessages(field: "rows", limit: CatalogLimits.expiredRowsPerCommand))
-    }
-}
-
-extension SlotRowName: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.section.rawValue)
-        writer.writeBytes(self.key)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let section = SlotSection(rawValue: try reader.read()) else {
-            throw .invalid(field: "row section", offset: at)
-        }
-        self.init(
-            section: section,
-            key: Array(try reader.readBytes(field: "key", limit: CatalogLimits.rowKeyBytes)))
     }
 }
 

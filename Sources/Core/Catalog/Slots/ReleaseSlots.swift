@@ -4,25 +4,20 @@ import Wire
 
 /// Gives up ownership of slots, so that another group can adopt them in `epoch`. The group must own
 /// them in the preceding epoch.
-package struct ReleaseSlots: Command {
+@Wire package struct ReleaseSlots: Command {
     package static let rules = CommandRules(
         tag: 161, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let slots: SlotRange
     package let epoch: Epoch
 
-    package init(slots: SlotRange, epoch: Epoch) {
-        self.slots = slots
-        self.epoch = epoch
-    }
-
-    package enum Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// Pass `versionFloor` to `AdoptSlots`, so that versions keep increasing.
-        case slotsReleased(Epoch, versionFloor: UInt64)
+        @Tag(8) case slotsReleased(Epoch, versionFloor: UInt64)
         /// The group knows a different epoch for the slots.
-        case staleEpoch(Epoch)
+        @Tag(9) case staleEpoch(Epoch)
         /// The group never owned some of the slots.
-        case slotNotOwned(Epoch)
+        @Tag(4) case slotNotOwned(Epoch)
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -53,39 +48,5 @@ package struct ReleaseSlots: Command {
             entry.invalidate(.slots(self.slots))
         }
         return .slotsReleased(self.epoch, versionFloor: floor)
-    }
-}
-
-extension ReleaseSlots: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.slots)
-        writer.write(self.epoch.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()))
-    }
-}
-
-extension ReleaseSlots.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .slotsReleased(let epoch, let versionFloor):
-            writer.write(tag: 8) {
-                $0.write(epoch.rawValue)
-                $0.write(versionFloor)
-            }
-        case .staleEpoch(let epoch): writer.write(tag: 9) { $0.write(epoch.rawValue) }
-        case .slotNotOwned(let epoch): writer.write(tag: 4) { $0.write(epoch.rawValue) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 8: self = .slotsReleased(Epoch(try reader.read()), versionFloor: try reader.read())
-        case 9: self = .staleEpoch(Epoch(try reader.read()))
-        case 4: self = .slotNotOwned(Epoch(try reader.read()))
-        default: throw reader.unknownOutcome
-        }
     }
 }

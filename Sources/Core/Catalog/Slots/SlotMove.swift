@@ -28,7 +28,7 @@ import Wire
 /// moved. Otherwise the old group refuses it, and the session records the refusal, so a delayed
 /// duplicate can't be applied later. Only then does the edge send it to the new owner, as a new
 /// command. If the old group has lost the session, the edge reports an unknown outcome.
-package struct SlotMove: Equatable, Sendable {
+@Wire package struct SlotMove: WireMessage, Equatable {
     /// The epoch in which the operator requested the move, which identifies it.
     package let id: Epoch
     package let slots: SlotRange
@@ -37,53 +37,18 @@ package struct SlotMove: Equatable, Sendable {
     /// The epoch in which the old group owns the slots during the current attempt. The new group
     /// adopts them in the next. It equals `id` before the first attempt.
     package var attempt: Epoch
-    package var stage: Stage
+    package var stage: Stage = .moving
 
     /// The progress of a move. Raw values never change.
-    package enum Stage: UInt8, Sendable {
+    package enum Stage: UInt8, WireMessage {
         /// The table lists the old group. Ends when the new group has adopted the slots.
         case moving = 1
         /// The table lists the new group. The move ends when the old group has dropped its rows.
         case dropping = 2
     }
 
-    package init(
-        id: Epoch, slots: SlotRange, from: GroupID, to: GroupID, attempt: Epoch,
-        stage: Stage = .moving
-    ) {
-        self.id = id
-        self.slots = slots
-        self.from = from
-        self.to = to
-        self.attempt = attempt
-        self.stage = stage
-    }
-
     /// The epoch in which the new group adopts the slots if this attempt succeeds.
     package var adoption: Epoch { Epoch(self.attempt.rawValue &+ 1) }
-}
 
-extension SlotMove: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.id.rawValue)
-        writer.write(self.slots)
-        writer.write(self.from.rawValue)
-        writer.write(self.to.rawValue)
-        writer.write(self.attempt.rawValue)
-        writer.write(self.stage.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let id = Epoch(try reader.read())
-        let slots = try SlotRange(from: &reader)
-        let source = GroupID(try reader.read(UInt32.self))
-        let target = GroupID(try reader.read(UInt32.self))
-        let attempt = Epoch(try reader.read())
-        let at = reader.offset
-        guard let stage = Stage(rawValue: try reader.read()), attempt >= id, source != target else {
-            throw .invalid(field: "slot move", offset: at)
-        }
-        self.init(
-            id: id, slots: slots, from: source, to: target, attempt: attempt, stage: stage)
-    }
+    private var isWellFormed: Bool { self.attempt >= self.id && self.from != self.to }
 }

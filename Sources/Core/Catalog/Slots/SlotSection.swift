@@ -1,8 +1,9 @@
 import OrderedStorage
 import Primitives
+import Wire
 
 /// Identifies a `SlotRowKind` in commands and rows.
-package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable, Sendable {
+package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable, WireMessage {
     /// All kinds in order of their section numbers, which start at 1 and have no gaps.
     private static let kinds: [any SlotRowKind.Type] = [
         BucketRows.self,
@@ -109,14 +110,9 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
 }
 
 /// Identifies a slot row by section and key.
-package struct SlotRowName: Hashable, Comparable, Sendable {
+@Wire @Memberwise package struct SlotRowName: WireMessage, Hashable, Comparable {
     package let section: SlotSection
-    package let key: [UInt8]
-
-    package init(section: SlotSection, key: [UInt8]) {
-        self.section = section
-        self.key = key
-    }
+    @Limit(CatalogLimits.rowKeyBytes) package let key: [UInt8]
 
     /// Returns `nil` for an index entry, or a row of the group itself.
     package init?(key: [UInt8], in family: Family) {

@@ -5,8 +5,8 @@ import Wire
 ///
 /// To list an owner's buckets or keys, an edge queries every group and adds up their tallies. The
 /// sum shows whether the answers cover each slot exactly once, even if slots moved meanwhile.
-package struct SlotTally: Equatable, Sendable {
-    package private(set) var count: UInt32 = 0
+@Wire package struct SlotTally: WireMessage, Equatable {
+    @Limit(UInt32(Slot.count)) package private(set) var count: UInt32 = 0
     private var sum: UInt64 = 0
 
     package init() {}
@@ -32,23 +32,5 @@ package struct SlotTally: Equatable, Sendable {
         both.count += b.count
         both.sum &+= b.sum
         return both
-    }
-}
-
-extension SlotTally: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.count)
-        writer.write(self.sum)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        let at = reader.offset
-        self.count = try reader.read()
-        guard self.count <= Slot.count else { throw .invalid(field: "slots", offset: at) }
-        self.sum = try reader.read()
     }
 }

@@ -3,11 +3,8 @@ import Primitives
 import Wire
 
 /// Returns the cluster's row, or `.absent` before bootstrap.
-package struct ClusterQuery: Query {
-    package static let rules = QueryRules(
-        tag: 32, answerTag: 32, mayAnswerFromMemory: true)
-
-    package init() {}
+@Wire package struct ClusterQuery: Query {
+    package static let rules = QueryRules(tag: 32, mayAnswerFromMemory: true)
 
     package func answer(
         from view: CatalogView
@@ -17,14 +14,5 @@ package struct ClusterQuery: Query {
 
     package static func withoutSecrets(_ answer: Cluster) -> Cluster {
         Cluster(id: answer.id, created: answer.created, firstAccessKey: nil)
-    }
-}
-
-extension ClusterQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init()
     }
 }

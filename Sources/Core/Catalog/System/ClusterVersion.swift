@@ -6,7 +6,7 @@ import Wire
 /// A release writes nothing that belongs to a later version than the cluster's, so it can run
 /// beside its predecessor, and be replaced by it. The version rises when the operator confirms an
 /// upgrade, and never falls. CONTRIBUTING.md explains how to add one.
-package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConvertible {
+@Wire package struct ClusterVersion: WireMessage, Hashable, Comparable, CustomStringConvertible {
     /// The formats of the first release.
     package static let first = Self(1)
     /// Adds `BucketSetting.publicAccessBlock`.
@@ -17,18 +17,10 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     /// The release that introduced the newest version. Once it is published, that can't change.
     package static let newestRelease = "0.1.0"
 
-    package let rawValue: UInt16
-
-    package init(_ rawValue: UInt16) { self.rawValue = rawValue }
+    /// Any number decodes, because a node must be able to learn that it is too old.
+    @Label("_") package let rawValue: UInt16
 
     package var description: String { "\(self.rawValue)" }
 
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
-}
-
-extension ClusterVersion: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
-
-    /// Reads any number, because a node must be able to learn that it is too old.
-    package init(from reader: inout ByteReader) throws(FormatError) { self.init(try reader.read()) }
 }

@@ -3,26 +3,14 @@ import Primitives
 import Wire
 
 /// Reserves a node ID for the holder of a join token, and deletes the tokens that have expired.
-package struct CreateJoinToken: Command {
+@Wire package struct CreateJoinToken: Command {
     package static let rules = CommandRules(
         tag: 154, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
-    package let offer: JoinOffer
-    package init(_ offer: JoinOffer) { self.offer = offer }
+    @Label("_") package let offer: JoinOffer
 
-    package enum Outcome: CommandOutcome {
-        case joinTokenCreated(NodeID)
-
-        package func encode(into writer: inout ByteWriter) {
-            switch self {
-            case .joinTokenCreated(let node): writer.write(tag: 154) { $0.write(node.rawValue) }
-            }
-        }
-
-        package init(from reader: inout ByteReader) throws(FormatError) {
-            guard try reader.read(UInt8.self) == 154 else { throw reader.unknownOutcome }
-            self = .joinTokenCreated(NodeID(try reader.read()))
-        }
+    @Wire package enum Outcome: CommandOutcome {
+        @Tag(154) case joinTokenCreated(NodeID)
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -43,13 +31,5 @@ package struct CreateJoinToken: Command {
         entry.system.setMaxNodeID(node)
         entry.put(rows, Enrollment.key(of: node), Enrollment.invited(self.offer).row)
         return .joinTokenCreated(node)
-    }
-}
-
-extension CreateJoinToken: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.offer) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try JoinOffer(from: &reader))
     }
 }

@@ -6,7 +6,7 @@ import Wire
 /// Records the key of a node, once. For a new node, that uses up its join token and creates its
 /// record. A node that was created with a certificate has a record already, and the meta node that
 /// proposes the command has verified that certificate.
-package struct EnrollNode: Command {
+@Wire package struct EnrollNode: Command {
     package static let rules = CommandRules(
         tag: 155, scope: .systemGroup, proposer: .metaNode, isIdempotent: true)
 
@@ -16,14 +16,7 @@ package struct EnrollNode: Command {
     /// The SHA-256 of the join token's secret, for a new node.
     package let secret: TokenHash?
     /// The peer address of a new node.
-    package let address: String
-
-    package init(node: NodeID, key: TokenHash, secret: TokenHash?, address: String) {
-        self.node = node
-        self.key = key
-        self.secret = secret
-        self.address = address
-    }
+    @Limit(CatalogLimits.addressBytes) package let address: String
 
     package enum Outcome: UInt8, CommandOutcome {
         case nodeEnrolled = 155
@@ -63,21 +56,5 @@ package struct EnrollNode: Command {
         let counts = Dictionary(grouping: nodes, by: \.descriptor.zone)
             .mapValues { $0.count { $0.descriptor.state == .active } }
         return counts.min { ($0.value, $0.key) < ($1.value, $1.key) }?.key ?? own
-    }
-}
-
-extension EnrollNode: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.node.rawValue)
-        writer.write(self.key)
-        writer.writeOptionalMessage(self.secret)
-        writer.writeString(self.address)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            node: NodeID(try reader.read()), key: try TokenHash(from: &reader),
-            secret: try reader.readOptionalMessage(),
-            address: try reader.readString(field: "address", limit: CatalogLimits.addressBytes))
     }
 }

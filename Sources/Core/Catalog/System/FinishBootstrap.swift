@@ -4,11 +4,9 @@ import Wire
 
 /// Removes the first access key from group 0 once its data group has stored it. Otherwise group 0
 /// could restore the key after it was deleted.
-package struct FinishBootstrap: Command {
+@Wire package struct FinishBootstrap: Command {
     package static let rules = CommandRules(
         tag: 33, scope: .systemGroup, proposer: .leader, isIdempotent: true)
-
-    package init() {}
 
     package enum Outcome: UInt8, CommandOutcome {
         case bootstrapFinished = 66
@@ -22,9 +20,4 @@ package struct FinishBootstrap: Command {
         }
         return .bootstrapFinished
     }
-}
-
-extension FinishBootstrap: WireMessage {
-    package func encode(into writer: inout ByteWriter) {}
-    package init(from reader: inout ByteReader) throws(FormatError) {}
 }

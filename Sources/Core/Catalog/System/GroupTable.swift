@@ -3,16 +3,16 @@ import Wire
 
 /// The slots and voters of each group, as kept by group 0. It is only a hint: each group's own rows
 /// determine which slots it owns, and it refuses requests for others.
-package struct GroupTable: Equatable, Sendable {
+@Wire package struct GroupTable: WireMessage, Equatable {
     package var version: UInt64
     /// The groups in ID order.
-    package let groups: [GroupDescriptor]
+    @Limit(CatalogLimits.groups) package let groups: [GroupDescriptor]
     /// The non-overlapping slot ranges, in ascending order.
-    package private(set) var slots: [SlotAssignment]
+    @Limit(Slot.count) package private(set) var slots: [SlotAssignment]
     /// The highest slot epoch allocated so far.
     package var epoch: Epoch
     /// The slot moves in progress, in the order they were requested.
-    package var moves: [SlotMove]
+    @Limit(CatalogLimits.slotMoves) package var moves: [SlotMove]
 
     package init(
         version: UInt64, groups: [GroupDescriptor], slots: [SlotAssignment],
@@ -92,117 +92,34 @@ package struct GroupTable: Equatable, Sendable {
     package func descriptor(of group: GroupID) -> GroupDescriptor? {
         self.groups.first { $0.id == group }
     }
+
+    private var isWellFormed: Bool {
+        zip(self.groups, self.groups.dropFirst()).allSatisfy { $0.id < $1.id }
+            && zip(self.slots, self.slots.dropFirst()).allSatisfy { $0.slots.last < $1.slots.first }
+    }
 }
 
 /// A group's membership.
-package struct GroupDescriptor: Equatable, Sendable {
+@Wire package struct GroupDescriptor: WireMessage, Equatable {
     package let id: GroupID
-    package let voters: [NodeID]
+    @Limit(CatalogLimits.votersPerGroup) package let voters: [NodeID]
     /// The node that should lead the group, to spread leaders across nodes.
-    package let preferredLeader: NodeID?
-
-    package init(id: GroupID, voters: [NodeID], preferredLeader: NodeID? = nil) {
-        self.id = id
-        self.voters = voters
-        self.preferredLeader = preferredLeader
-    }
+    package private(set) var preferredLeader: NodeID?
 }
 
 /// An inclusive range of slots.
-package struct SlotRange: Equatable, Sendable {
+@Wire package struct SlotRange: WireMessage, Equatable {
     package let first: Slot
     package let last: Slot
 
-    package init(first: Slot, last: Slot) {
-        self.first = first
-        self.last = last
-    }
-
     package static let all = SlotRange(first: Slot(rawValue: 0), last: Slot(rawValue: .max))
     package func contains(_ slot: Slot) -> Bool { self.first <= slot && slot <= self.last }
+
+    private var isWellFormed: Bool { self.first <= self.last }
 }
 
 /// A range of slots and the group that owns it.
-package struct SlotAssignment: Equatable, Sendable {
+@Wire package struct SlotAssignment: WireMessage, Equatable {
     package let slots: SlotRange
     package let group: GroupID
-    package init(slots: SlotRange, group: GroupID) {
-        self.slots = slots
-        self.group = group
-    }
-}
-
-extension GroupTable: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.version)
-        writer.writeMessages(self.groups)
-        writer.writeMessages(self.slots)
-        writer.write(self.epoch.rawValue)
-        writer.writeMessages(self.moves)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        let version = try reader.read(UInt64.self)
-        let at = reader.offset
-        let groups = try reader.readMessages(
-            GroupDescriptor.self, field: "groups", limit: CatalogLimits.groups)
-        let slots = try reader.readMessages(
-            SlotAssignment.self, field: "slots", limit: Slot.count)
-        guard zip(groups, groups.dropFirst()).allSatisfy({ $0.id < $1.id }),
-            zip(slots, slots.dropFirst()).allSatisfy({ $0.slots.last < $1.slots.first })
-        else { throw .invalid(field: "group table", offset: at) }
-        self.init(
-            version: version, groups: groups, slots: slots, epoch: Epoch(try reader.read()),
-            moves: try reader.readMessages(field: "moves", limit: CatalogLimits.slotMoves))
-    }
-}
-
-extension GroupDescriptor: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.id.rawValue)
-        writer.writeArray(self.voters) { $0.write($1.rawValue) }
-        writer.writeOptional(self.preferredLeader) { $0.write($1.rawValue) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let id = GroupID(try reader.read(UInt32.self))
-        let voters = try reader.readArray(
-            field: "voters", limit: CatalogLimits.votersPerGroup
-        ) { (reader) throws(FormatError) in NodeID(try reader.read(UInt32.self)) }
-        let leader = try reader.readOptional { (reader) throws(FormatError) in
-            NodeID(try reader.read(UInt32.self))
-        }
-        self.init(id: id, voters: voters, preferredLeader: leader)
-    }
-}
-
-extension SlotRange: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.first.rawValue)
-        writer.write(self.last.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let first = Slot(rawValue: try reader.read())
-        let last = Slot(rawValue: try reader.read())
-        guard first <= last else { throw .invalid(field: "slots", offset: at) }
-        self.init(first: first, last: last)
-    }
-}
-
-extension SlotAssignment: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.slots)
-        writer.write(self.group.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            slots: try SlotRange(from: &reader), group: GroupID(try reader.read(UInt32.self)))
-    }
 }

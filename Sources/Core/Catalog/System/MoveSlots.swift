@@ -4,26 +4,21 @@ import Wire
 
 /// Starts moving a range of slots to a group, with one move per range of another owner. Repeating
 /// the command returns the same moves.
-package struct MoveSlots: Command {
+@Wire package struct MoveSlots: Command {
     package static let rules = CommandRules(
         tag: 168, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
     package let slots: SlotRange
     package let to: GroupID
 
-    package init(slots: SlotRange, to: GroupID) {
-        self.slots = slots
-        self.to = to
-    }
-
-    package enum Outcome: CommandOutcome {
+    @Wire package enum Outcome: CommandOutcome {
         /// The current state of the requested moves.
-        case slotMoves([SlotMove])
+        @Tag(80) @Limit(CatalogLimits.slotMoves) case slotMoves([SlotMove])
         /// Some of the slots are part of another move, or a restore is in progress.
-        case moveInProgress(Epoch)
-        case noSuchGroup
+        @Tag(81) case moveInProgress(Epoch)
+        @Tag(83) case noSuchGroup
         /// There would be more than `CatalogLimits.slotMoves` moves.
-        case limitReached
+        @Tag(5) case limitReached
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -61,40 +56,5 @@ package struct MoveSlots: Command {
         table.moves.append(contentsOf: begun)
         entry.system.setMoves(in: table)
         return .slotMoves((existing + begun).sorted { $0.slots.first < $1.slots.first })
-    }
-}
-
-extension MoveSlots: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.slots)
-        writer.write(self.to.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            slots: try SlotRange(from: &reader), to: GroupID(try reader.read(UInt32.self)))
-    }
-}
-
-extension MoveSlots.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .slotMoves(let moves): writer.write(tag: 80) { $0.writeMessages(moves) }
-        case .moveInProgress(let epoch): writer.write(tag: 81) { $0.write(epoch.rawValue) }
-        case .noSuchGroup: writer.write(UInt8(83))
-        case .limitReached: writer.write(UInt8(5))
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 80:
-            self = .slotMoves(
-                try reader.readMessages(field: "moves", limit: CatalogLimits.slotMoves))
-        case 81: self = .moveInProgress(Epoch(try reader.read()))
-        case 83: self = .noSuchGroup
-        case 5: self = .limitReached
-        default: throw reader.unknownOutcome
-        }
     }
 }

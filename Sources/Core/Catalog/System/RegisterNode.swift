@@ -5,12 +5,11 @@ import Wire
 
 /// Adds a node, or changes an existing node's state or cache site. A new node's ID must exceed
 /// every ID used before. Removal is permanent.
-package struct RegisterNode: Command {
+@Wire package struct RegisterNode: Command {
     package static let rules = CommandRules(
         tag: 176, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
-    package let record: NodeRecord
-    package init(_ record: NodeRecord) { self.record = record }
+    @Label("_") package let record: NodeRecord
 
     package enum Outcome: UInt8, CommandOutcome {
         case nodeRegistered = 67
@@ -38,13 +37,5 @@ package struct RegisterNode: Command {
         entry.put(CatalogFamilies.rows, CatalogKeys.node(record.id), record.row)
         try entry.system.countNodesChange()
         return .nodeRegistered
-    }
-}
-
-extension RegisterNode: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.record) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try NodeRecord(from: &reader))
     }
 }

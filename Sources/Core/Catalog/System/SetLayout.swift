@@ -4,17 +4,12 @@ import Primitives
 import Wire
 
 /// Replaces the layout, if `expected` is still the current version.
-package struct SetLayout: Command {
+@Wire package struct SetLayout: Command {
     package static let rules = CommandRules(
         tag: 177, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
     package let expected: LayoutVersion
     package let layout: Layout
-
-    package init(expected: LayoutVersion, layout: Layout) {
-        self.expected = expected
-        self.layout = layout
-    }
 
     package typealias Outcome = LayoutOutcome
 
@@ -30,39 +25,10 @@ package struct SetLayout: Command {
     }
 }
 
-extension SetLayout: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.expected.rawValue)
-        writer.write(self.layout)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            expected: LayoutVersion(try reader.read()), layout: try Layout(from: &reader))
-    }
-}
-
 /// The outcome of a command that sets or follows a layout.
-package enum LayoutOutcome: CommandOutcome {
+@Wire package enum LayoutOutcome: CommandOutcome {
     /// The layout is now current.
-    case layoutSet(LayoutVersion)
+    @Tag(70) case layoutSet(LayoutVersion)
     /// A different layout is current. Nothing changed.
-    case layoutChanged(current: LayoutVersion)
-}
-
-extension LayoutOutcome {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .layoutSet(let version): writer.write(tag: 70) { $0.write(version.rawValue) }
-        case .layoutChanged(let version): writer.write(tag: 71) { $0.write(version.rawValue) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 70: self = .layoutSet(LayoutVersion(try reader.read()))
-        case 71: self = .layoutChanged(current: LayoutVersion(try reader.read()))
-        default: throw reader.unknownOutcome
-        }
-    }
+    @Tag(71) case layoutChanged(current: LayoutVersion)
 }

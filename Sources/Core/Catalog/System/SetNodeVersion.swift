@@ -6,17 +6,12 @@ import Wire
 ///
 /// The log orders it with `RaiseClusterVersion`: a node that goes back to an older release either
 /// blocks the upgrade or is refused.
-package struct SetNodeVersion: Command {
+@Wire package struct SetNodeVersion: Command {
     package static let rules = CommandRules(
         tag: 240, scope: .systemGroup, proposer: nil, isIdempotent: true)
 
-    package let node: NodeID
-    package let newest: ClusterVersion
-
-    package init(_ newest: ClusterVersion, of node: NodeID) {
-        self.node = node
-        self.newest = newest
-    }
+    @Label("_") package let newest: ClusterVersion
+    @Label("of") package let node: NodeID
 
     package enum Outcome: UInt8, CommandOutcome {
         case nodeVersionSet = 240
@@ -36,17 +31,5 @@ package struct SetNodeVersion: Command {
         table.nodes[self.node] = self.newest
         table.write(to: entry)
         return .nodeVersionSet
-    }
-}
-
-extension SetNodeVersion: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.node.rawValue)
-        writer.write(self.newest)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let node = NodeID(try reader.read())
-        self.init(try ClusterVersion(from: &reader), of: node)
     }
 }

@@ -5,15 +5,10 @@ import Wire
 
 /// Returns those of the layout, group table and node list that are newer than the known versions,
 /// or `.absent` before bootstrap.
-package struct TablesQuery: Query {
-    package static let rules = QueryRules(
-        tag: 33, answerTag: 33, mayAnswerFromMemory: true)
+@Wire package struct TablesQuery: Query {
+    package static let rules = QueryRules(tag: 33, mayAnswerFromMemory: true)
 
     package let known: TableVersions
-
-    package init(known: TableVersions) {
-        self.known = known
-    }
 
     package func answer(
         from view: CatalogView
@@ -30,15 +25,5 @@ package struct TablesQuery: Query {
                 nodes: version > self.known.nodes
                     ? ClusterTables.Nodes(version: version, records: try view.nodes()) : nil,
                 backup: try view.backupStatus(), versions: try VersionTable.stored(in: view)))
-    }
-}
-
-extension TablesQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.known)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(known: try TableVersions(from: &reader))
     }
 }

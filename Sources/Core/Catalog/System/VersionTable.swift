@@ -3,11 +3,11 @@ import Primitives
 import Wire
 
 /// Group 0's record of the cluster's version, and of the newest version that each node supports.
-package struct VersionTable: Equatable, Sendable {
+@Wire package struct VersionTable: WireMessage, Equatable {
     /// The number of changes to the table.
     package private(set) var revision: UInt64 = 0
-    package internal(set) var current = ClusterVersion.first
-    var nodes: [NodeID: ClusterVersion] = [:]
+    package internal(set) var current: ClusterVersion = .first
+    @Limit(CatalogLimits.nodes) var nodes: [NodeID: ClusterVersion] = [:]
 
     static let key = [CatalogKeys.Kind.versionTable.rawValue]
 
@@ -26,34 +26,5 @@ package struct VersionTable: Equatable, Sendable {
     mutating func write(to entry: OpenEntry) {
         self.revision += 1
         entry.put(CatalogFamilies.rows, Self.key, self.row)
-    }
-}
-
-extension VersionTable: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.revision)
-        writer.write(self.current)
-        writer.writeArray(self.nodes.sorted { $0.key < $1.key }) {
-            $0.write($1.key.rawValue)
-            $0.write($1.value)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.revision = try reader.read()
-        self.current = try ClusterVersion(from: &reader)
-        let at = reader.offset
-        let nodes = try reader.readArray(field: "nodes", limit: CatalogLimits.nodes) {
-            (reader) throws(FormatError) in
-            (NodeID(try reader.read()), try ClusterVersion(from: &reader))
-        }
-        guard zip(nodes, nodes.dropFirst()).allSatisfy({ $0.0 < $1.0 }) else {
-            throw .invalid(field: "nodes", offset: at)
-        }
-        self.nodes = Dictionary(uniqueKeysWithValues: nodes)
     }
 }

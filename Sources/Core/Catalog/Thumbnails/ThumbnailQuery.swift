@@ -3,8 +3,8 @@ import Primitives
 import Wire
 
 /// Returns the thumbnail of a file that the subject may read.
-package struct ThumbnailQuery: Query {
-    package static let rules = QueryRules(tag: 90, answerTag: 90, mayAnswerFromMemory: true)
+@Wire package struct ThumbnailQuery: Query {
+    package static let rules = QueryRules(tag: 90, mayAnswerFromMemory: true)
 
     package let drive: BucketName
     package let subject: Subject
@@ -53,54 +53,10 @@ package struct ThumbnailQuery: Query {
 }
 
 /// The result of a `ThumbnailQuery`.
-package enum FoundThumbnail: Equatable, Sendable {
-    case stored(FoundObject)
+@Wire package enum FoundThumbnail: WireMessage, Equatable {
+    @Tag(1) case stored(FoundObject)
     /// The file can't be decoded.
-    case unsupported
+    @Tag(2) case unsupported
     /// No thumbnail has been generated yet. Carries the file's content, to generate one from.
-    case missing(FoundObject)
-}
-
-extension ThumbnailQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.writeOptional(self.version) { $0.write($1.rawValue) }
-        writer.write(self.size.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        let version = try reader.readOptional { (reader) throws(FormatError) in
-            VersionID(rawValue: try reader.read())
-        }
-        let at = reader.offset
-        guard let size = ThumbnailSize(rawValue: try reader.read()) else {
-            throw .invalid(field: "thumbnail size", offset: at)
-        }
-        self.init(of: path, size: size, version: version, in: drive, for: subject)
-    }
-}
-
-extension FoundThumbnail: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .stored(let thumbnail): writer.write(tag: 1) { $0.write(thumbnail) }
-        case .unsupported: writer.write(UInt8(2))
-        case .missing(let file): writer.write(tag: 3) { $0.write(file) }
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        switch try reader.read(UInt8.self) {
-        case 1: self = .stored(try FoundObject(from: &reader))
-        case 2: self = .unsupported
-        case 3: self = .missing(try FoundObject(from: &reader))
-        default: throw .invalid(field: "thumbnail", offset: at)
-        }
-    }
+    @Tag(3) case missing(FoundObject)
 }

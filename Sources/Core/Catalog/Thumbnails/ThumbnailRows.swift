@@ -10,7 +10,7 @@ enum ThumbnailRows: SlotRowKind {
 }
 
 /// The sizes of a file's thumbnails. A raw value is the position of the size's chunk.
-package enum ThumbnailSize: UInt8, CaseIterable, Sendable {
+package enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
     case small, medium, large
 
     package init?(name: String) {
@@ -37,19 +37,12 @@ package enum ThumbnailSize: UInt8, CaseIterable, Sendable {
 }
 
 /// The result of decoding a file's content.
-package struct ThumbnailRow: Equatable, Sendable {
+@Wire package struct ThumbnailRow: WireMessage, Equatable {
     /// The thumbnails as one object with a chunk for each size, or `nil` if the content can't be
     /// decoded. The last chunk also serves as any larger size.
     let head: ObjectHead?
     /// When the photo or video was taken, if it says so.
     package let taken: Timestamp?
-    /// Whether the row is of version 1, whose single thumbnail is ignored and generated again.
-    var isOutdated = false
-
-    init(head: ObjectHead?, taken: Timestamp?) {
-        self.head = head
-        self.taken = taken
-    }
 }
 
 extension CatalogKeys {
@@ -70,29 +63,5 @@ extension Manifests {
         else { return }
         self.entry.delete(CatalogFamilies.rows, key)
         if let head = row.head { try self.releaseManifest(of: head, in: bucket) }
-    }
-}
-
-extension ThumbnailRow: WireMessage {
-    private static let formatVersion: UInt8 = 2
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.isOutdated ? 1 : Self.formatVersion)
-        writer.writeOptionalMessage(self.head)
-        if !self.isOutdated { writer.writeOptional(self.taken) { $0.write($1) } }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        guard try reader.readVersion(upTo: Self.formatVersion) > 1 else {
-            _ = try reader.readOptionalMessage(FoundObject.self)
-            self.init(head: nil, taken: nil)
-            self.isOutdated = true
-            return
-        }
-        let head = try reader.readOptionalMessage(ObjectHead.self)
-        let taken = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.readTimestamp()
-        }
-        self.init(head: head, taken: taken)
     }
 }

@@ -3,11 +3,11 @@ import Primitives
 import Wire
 
 /// Tells a group that the date is correct, which it can't know by itself.
-package enum AdjustClock: Command {
+@Wire package enum AdjustClock: Command {
     /// Counts all of the last so many seconds of log time as uptime.
-    case advance(seconds: UInt32)
+    @Tag(0) case advance(seconds: UInt32)
     /// Sets log time to the leader's date, however far back that is.
-    case accept
+    @Tag(1) case accept
 
     package static let rules = CommandRules(
         tag: 218, scope: .anyGroup, proposer: .operator, isIdempotent: true)
@@ -24,14 +24,5 @@ package enum AdjustClock: Command {
         }
         try entry.setClock(clock)
         return .clockAdjusted
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self == .accept)
-        if case .advance(let seconds) = self { writer.write(seconds) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self = try reader.readBool() ? .accept : .advance(seconds: reader.read())
     }
 }

@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// What a leader's clocks show.
-package struct ClockReading: Equatable, Sendable {
+@Wire package struct ClockReading: WireMessage, Equatable {
     /// Cluster time, which may jump.
     package let date: Timestamp
     let term: Term
@@ -13,18 +13,13 @@ package struct ClockReading: Equatable, Sendable {
     package init(date: Timestamp, term: Term, uptime: Duration) {
         (self.date, self.term, self.uptime) = (date, term, uptime)
     }
-
-    /// Creates the reading of a leader that has been running since 1970 with a correct clock.
-    package init(steady date: Timestamp) {
-        self.init(date: date, term: Term(1), uptime: .milliseconds(date.milliseconds))
-    }
 }
 
 /// A group's log time and age clock. `Design/clocks.md` has the rules.
 ///
 /// Rows hold only dates. The clock lists the *gaps* of log time, which passed without a leader's
 /// monotonic time passing too. A row's age is the log time since its date, less the gaps since.
-package struct GroupClock: Equatable, Sendable {
+@Wire package struct GroupClock: WireMessage, Equatable {
     /// How far the date may stray from monotonic time before that counts as a jump.
     static let tolerance = Duration.seconds(2)
     /// How far log time may go back, beyond undoing gaps.
@@ -34,14 +29,14 @@ package struct GroupClock: Equatable, Sendable {
     package static let maxGaps = 64
     static let key = [CatalogKeys.Kind.clock.rawValue]
 
-    package internal(set) var time = AppliedPosition.start.time
+    package internal(set) var time: Timestamp = AppliedPosition.start.time
     /// The latest time from which log time has gone back.
-    private(set) var undone = AppliedPosition.start.time
+    private(set) var undone: Timestamp = AppliedPosition.start.time
     /// The log time at one instant of a leader's term. The row is rewritten when this changes.
     private(set) var anchor = ClockReading(
         date: AppliedPosition.start.time, term: .zero, uptime: .zero)
     /// Disjoint, in order, and not after `time`.
-    package private(set) var gaps: [Range<Timestamp>] = []
+    @Limit(Self.maxGaps) package private(set) var gaps: [Range<Timestamp>] = []
 
     package init() {}
 
@@ -149,31 +144,17 @@ package struct GroupClock: Equatable, Sendable {
     }
 }
 
-extension GroupClock: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
+extension Range: WireMessage where Bound == Timestamp {
+    @usableFromInline
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        for time in [self.time, self.undone, self.anchor.date] { writer.write(time) }
-        writer.write(self.anchor.term.rawValue)
-        writer.write(self.anchor.uptime.wholeNanoseconds)
-        writer.writeArray(self.gaps) {
-            $0.write($1.lowerBound)
-            $0.write($1.upperBound)
-        }
+        self.lowerBound.encode(into: &writer)
+        self.upperBound.encode(into: &writer)
     }
 
+    @usableFromInline
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        (self.time, self.undone) = (try reader.readTimestamp(), try reader.readTimestamp())
-        self.anchor = ClockReading(
-            date: try reader.readTimestamp(), term: Term(try reader.read()),
-            uptime: .nanoseconds(try reader.read(Int64.self)))
-        self.gaps = try reader.readArray(field: "gaps", limit: Self.maxGaps) {
-            (reader) throws(FormatError) in
-            let (start, end) = (try reader.readTimestamp(), try reader.readTimestamp())
-            guard start <= end else { throw .invalid(field: "gap", offset: reader.offset) }
-            return start..<end
-        }
+        let (start, end) = (try Timestamp(from: &reader), try Timestamp(from: &reader))
+        guard start <= end else { throw .invalid(field: "range", offset: reader.offset) }
+        self = start..<end
     }
 }

@@ -4,7 +4,7 @@ import Wire
 
 /// Turns a `FileUpload` into a file once all its chunks have arrived. Repeating the command returns
 /// the same file.
-package struct CompleteFileUpload: DriveCommand {
+@Wire package struct CompleteFileUpload: DriveCommand {
     package static let rules = CommandRules(
         tag: 81, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -15,8 +15,8 @@ package struct CompleteFileUpload: DriveCommand {
     package let parts: PartTable
     package let revision: UInt64
     package let etag: ObjectETag
-    package let contentHash: [UInt8]?
-    package let checksums: [ObjectChecksum]
+    @Limit(32...32) package let contentHash: [UInt8]?
+    @Limit(CatalogLimits.checksumsPerObject) package let checksums: [ObjectChecksum]
     /// A destination that overrides the original one, which may have been deleted.
     package let path: ItemPath?
     /// The bytes of a version whose chunks the upload has too. They count only if that version is
@@ -24,14 +24,9 @@ package struct CompleteFileUpload: DriveCommand {
     package var shared: SharedBytes?
 
     /// See `FileVersion.sharedBytes`.
-    package struct SharedBytes: Equatable, Sendable {
-        package let count: UInt64
-        package let version: VersionID
-
-        package init(_ count: UInt64, of version: VersionID) {
-            self.count = count
-            self.version = version
-        }
+    @Wire package struct SharedBytes: WireMessage, Equatable {
+        @Label("_") package let count: UInt64
+        @Label("of") package let version: VersionID
     }
 
     package init(
@@ -154,37 +149,5 @@ extension FileUpload {
             return .failure(Reason(refusal: item.isFolder ? .wrongKind : .changed))
         }
         return .success(try tree.place(beside: found, item.name))
-    }
-}
-
-extension CompleteFileUpload: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.id.rawValue)
-        writer.write(self.parts)
-        writer.write(self.revision)
-        writer.write(self.etag)
-        writer.writeOptional(self.contentHash) { $0.writeBytes($1) }
-        writer.writeMessages(self.checksums)
-        writer.writeOptionalMessage(self.path)
-        guard let shared else { return }
-        writer.write(shared.count)
-        writer.write(shared.version.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.drive = try BucketName(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.id = UploadID(rawValue: try reader.read())
-        self.parts = try PartTable(from: &reader)
-        self.revision = try reader.read()
-        self.etag = try ObjectETag(from: &reader)
-        self.contentHash = try reader.readSHA256()
-        self.checksums = try reader.readMessages(
-            field: "checksums", limit: CatalogLimits.checksumsPerObject)
-        self.path = try reader.readOptionalMessage()
-        guard reader.remaining > 0 else { return }
-        self.shared = SharedBytes(try reader.read(), of: VersionID(rawValue: try reader.read()))
     }
 }

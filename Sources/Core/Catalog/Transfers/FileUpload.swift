@@ -7,7 +7,7 @@ import Wire
 ///
 /// The upload reserves the file's item number and quota. It survives a closed browser tab, a change
 /// of the client's address or session, and a rename of its folder.
-package struct FileUpload: Equatable, Sendable {
+@Wire package struct FileUpload: WireMessage, Equatable {
     package let id: UploadID
     package let user: UserName
     /// The file to overwrite, or the number that a new file gets on completion.
@@ -16,7 +16,7 @@ package struct FileUpload: Equatable, Sendable {
     package let folder: ItemNumber
     /// The folders between `folder` and the file, which are resolved or created on completion. Only
     /// used for the uploader role.
-    var deferredFolders: [ItemName] = []
+    @Limit(CatalogLimits.itemDepth) var deferredFolders: [ItemName] = []
     package let name: ItemName
     package internal(set) var plan: Plan
     package internal(set) var base: Base?
@@ -28,44 +28,33 @@ package struct FileUpload: Equatable, Sendable {
     package internal(set) var finished: Finish?
 
     /// The file that a completed upload stored, and when.
-    package struct Finish: Equatable, Sendable {
+    @Wire package struct Finish: WireMessage, Equatable {
         package let item: ItemNumber
         package let time: Timestamp
     }
 
     /// The version of a file in the same drive from which the client takes unchanged data. Naming
     /// it grants nothing: each use checks that the user may read it.
-    package struct Base: Equatable, Sendable {
-        package let item: ItemNumber
+    @Wire package struct Base: WireMessage, Equatable {
+        @Label("_") package let item: ItemNumber
         package let version: VersionID
-
-        package init(_ item: ItemNumber, version: VersionID) {
-            self.item = item
-            self.version = version
-        }
     }
 
     /// The client's description of the upload.
-    package struct Plan: Equatable, Sendable {
-        package let sizeBytes: UInt64
-        /// The size of every chunk except the last.
-        package private(set) var chunkBytes: UInt64
+    @Wire package struct Plan: WireMessage, Equatable {
+        @Limit(CatalogLimits.objectBytes) package let sizeBytes: UInt64
+        /// The size of every chunk except the last. It must be positive.
+        @Limit(1...CatalogLimits.objectBytes) package private(set) var chunkBytes: UInt64
         package var attributes = ObjectAttributes()
         /// Its `contentHash` is the client's claim, which is verified on completion.
         package var details = FileDetails()
         /// A condition on the file to be overwritten, checked on completion.
-        package var precondition = ItemPrecondition.none
+        package var precondition: ItemPrecondition = .none
         /// Whether to store the file under a new name if the precondition fails.
         package var keepsBoth = false
         /// A client-computed hash of all chunk hashes, by which the client can find the upload
         /// again.
-        package var fingerprint: [UInt8]?
-
-        /// Creates a plan. `chunkBytes` must be positive.
-        package init(sizeBytes: UInt64, chunkBytes: UInt64) {
-            self.sizeBytes = sizeBytes
-            self.chunkBytes = chunkBytes
-        }
+        @Limit(32...32) package var fingerprint: [UInt8]?
 
         /// Returns whether the precondition rules out replacing `item`, or creating the file if it
         /// is `nil`, at every step. Only an upload that declares its content hash is that strict.
@@ -96,6 +85,8 @@ package struct FileUpload: Equatable, Sendable {
             guard Int(chunk.rawValue) <= self.chunkCount else { return nil }
             return min(self.chunkBytes, self.sizeBytes - start)
         }
+
+        private var isWellFormed: Bool { self.chunkCount <= Int(CatalogLimits.partsPerUpload) }
     }
 
     package var isComplete: Bool {
@@ -164,92 +155,5 @@ extension Uploads {
             return
         }
         try self.set(nil, name)
-    }
-}
-
-extension FileUpload: WireMessage {
-    /// Version 2 appends `deferredFolders`, and version 3 `base`. An upload has the lowest version
-    /// that can hold it.
-    private static let latestVersion: UInt8 = 3
-
-    package func encode(into writer: inout ByteWriter) {
-        let version: UInt8 = self.base != nil ? 3 : self.deferredFolders.isEmpty ? 1 : 2
-        writer.write(version)
-        writer.write(self.id.rawValue)
-        writer.write(self.user)
-        writer.write(self.item.rawValue)
-        writer.write(self.isNewItem)
-        writer.write(self.folder.rawValue)
-        writer.write(self.name)
-        writer.write(self.plan)
-        writer.write(self.opened)
-        writer.write(self.received)
-        writer.writeOptional(self.finished) {
-            $0.write($1.item.rawValue)
-            $0.write($1.time)
-        }
-        if version >= 2 { writer.writeMessages(self.deferredFolders) }
-        if let base { writer.write(base) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.latestVersion)
-        self.id = UploadID(rawValue: try reader.read())
-        self.user = try UserName(from: &reader)
-        self.item = ItemNumber(rawValue: try reader.read())
-        self.isNewItem = try reader.readBool()
-        self.folder = ItemNumber(rawValue: try reader.read())
-        self.name = try ItemName(from: &reader)
-        self.plan = try Plan(from: &reader)
-        self.opened = try reader.readTimestamp()
-        self.received = try PartSet(from: &reader)
-        self.finished = try reader.readOptional { (reader) throws(FormatError) in
-            let item = ItemNumber(rawValue: try reader.read())
-            return Finish(item: item, time: try reader.readTimestamp())
-        }
-        guard version >= 2 else { return }
-        self.deferredFolders = try reader.readMessages(
-            field: "folders", limit: CatalogLimits.itemDepth)
-        if version >= 3 { self.base = try Base(from: &reader) }
-    }
-}
-
-extension FileUpload.Base: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.item.rawValue)
-        writer.write(self.version.rawValue)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.item = ItemNumber(rawValue: try reader.read())
-        self.version = VersionID(rawValue: try reader.read())
-    }
-}
-
-extension FileUpload.Plan: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.sizeBytes)
-        writer.write(self.chunkBytes)
-        writer.write(self.attributes)
-        writer.write(self.details)
-        writer.write(self.precondition)
-        writer.write(self.keepsBoth)
-        writer.writeOptional(self.fingerprint) { $0.writeBytes($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let size = try reader.read(UInt64.self)
-        let chunk = try reader.read(UInt64.self)
-        guard size <= CatalogLimits.objectBytes,
-            (1...CatalogLimits.objectBytes).contains(chunk),
-            (size + chunk - 1) / chunk <= UInt64(CatalogLimits.partsPerUpload)
-        else { throw .invalid(field: "upload size", offset: at) }
-        self.init(sizeBytes: size, chunkBytes: chunk)
-        self.attributes = try ObjectAttributes(from: &reader)
-        self.details = try FileDetails(from: &reader)
-        self.precondition = try ItemPrecondition(from: &reader)
-        self.keepsBoth = try reader.readBool()
-        self.fingerprint = try reader.readSHA256()
     }
 }

@@ -6,7 +6,7 @@ import Wire
 ///
 /// The edge has taken the chunks from the base's manifest. A part that can't be stored is skipped,
 /// and the returned upload lists it as missing.
-package struct KeepParts: ScopedCommand {
+@Wire package struct KeepParts: ScopedCommand {
     package static let rules = CommandRules(
         tag: 226, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -17,7 +17,7 @@ package struct KeepParts: ScopedCommand {
     package let subject: Subject
     package let base: FileUpload.Base
     /// Parts of `upload`, all of whose chunks are marked as shared.
-    package let parts: [PutPart]
+    @Limit(Self.maxChunks) package let parts: [PutPart]
 
     package init(
         _ parts: [PutPart], of upload: UploadName, from base: FileUpload.Base,
@@ -30,6 +30,17 @@ package struct KeepParts: ScopedCommand {
     }
 
     package typealias Outcome = OpenFileUpload.Outcome
+
+    private var isWellFormed: Bool {
+        var chunkCount = 0
+        for part in self.parts {
+            guard part.upload == self.upload, case .content(let content) = part.source else {
+                return false
+            }
+            chunkCount += content.manifest.chunks?.count ?? 0
+        }
+        return chunkCount <= Self.maxChunks
+    }
 
     package var slot: Slot? { self.upload.bucket.slot }
 
@@ -52,32 +63,5 @@ package struct KeepParts: ScopedCommand {
             _ = try part.apply(to: entry)
         }
         return .fileUploadOpened(try entry.view.fileUpload(self.upload) ?? upload)
-    }
-}
-
-extension KeepParts: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.upload)
-        writer.write(self.subject)
-        writer.write(self.base)
-        writer.writeMessages(self.parts)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.upload = try UploadName(from: &reader)
-        self.subject = try Subject(from: &reader)
-        self.base = try FileUpload.Base(from: &reader)
-        let at = reader.offset
-        self.parts = try reader.readMessages(field: "parts", limit: Self.maxChunks)
-        var chunkCount = 0
-        for part in self.parts {
-            guard part.upload == self.upload, case .content(let content) = part.source else {
-                throw .invalid(field: "kept part", offset: at)
-            }
-            chunkCount += content.manifest.chunks?.count ?? 0
-        }
-        guard chunkCount <= Self.maxChunks else {
-            throw .tooLarge(field: "chunks", size: chunkCount, limit: Self.maxChunks)
-        }
     }
 }

@@ -4,7 +4,7 @@ import Wire
 
 /// Starts a resumable `FileUpload`, or returns an unfinished one with the same destination and
 /// fingerprint. If the `ContentIndex` has the content, the upload is finished at once.
-package struct OpenFileUpload: SubjectCommand {
+@Wire package struct OpenFileUpload: SubjectCommand {
     package static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -27,28 +27,9 @@ package struct OpenFileUpload: SubjectCommand {
         self.plan = plan
     }
 
-    package enum Outcome: CommandOutcome {
-        case fileUploadOpened(FileUpload)
-        case driveRefused(DriveRefusal)
-
-        package func encode(into writer: inout ByteWriter) {
-            switch self {
-            case .fileUploadOpened(let upload): writer.write(tag: 98) { $0.write(upload) }
-            case .driveRefused(let refusal): writer.write(tag: 85) { $0.write(refusal.rawValue) }
-            }
-        }
-
-        package init(from reader: inout ByteReader) throws(FormatError) {
-            switch try reader.read(UInt8.self) {
-            case 98: self = .fileUploadOpened(try FileUpload(from: &reader))
-            case 85:
-                guard let refusal = DriveRefusal(rawValue: try reader.read()) else {
-                    throw reader.unknownOutcome
-                }
-                self = .driveRefused(refusal)
-            default: throw reader.unknownOutcome
-            }
-        }
+    @Wire package enum Outcome: CommandOutcome {
+        @Tag(98) case fileUploadOpened(FileUpload)
+        @Tag(85) case driveRefused(DriveRefusal)
     }
 
     package var slot: Slot? { self.drive.slot }
@@ -204,27 +185,5 @@ package struct OpenFileUpload: SubjectCommand {
             return refusal
         }
         return self.plan.forbids(replacing: found.item) ? .changed : nil
-    }
-}
-
-extension OpenFileUpload: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.drive)
-        writer.write(self.subject)
-        writer.write(self.path)
-        writer.write(self.createsParents)
-        writer.write(self.plan)
-        if let base { writer.write(base) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let drive = try BucketName(from: &reader)
-        let subject = try Subject(from: &reader)
-        let path = try ItemPath(from: &reader)
-        let createsParents = try reader.readBool()
-        self.init(
-            try FileUpload.Plan(from: &reader), to: path, in: drive, by: subject,
-            createsParents: createsParents)
-        if reader.remaining > 0 { self.base = try FileUpload.Base(from: &reader) }
     }
 }

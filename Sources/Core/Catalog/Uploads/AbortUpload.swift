@@ -3,19 +3,14 @@ import Primitives
 import Wire
 
 /// Aborts an upload. The sweep releases its parts later.
-package struct AbortUpload: Command {
+@Wire package struct AbortUpload: Command {
     package static let rules = CommandRules(
         tag: 20, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let upload: UploadName
     /// If set, the command is refused with `.uploadActive` if a part arrived after this time. This
     /// keeps the sweep from aborting an upload that has just resumed.
-    package let untouchedSince: Timestamp?
-
-    package init(upload: UploadName, untouchedSince: Timestamp? = nil) {
-        self.upload = upload
-        self.untouchedSince = untouchedSince
-    }
+    package private(set) var untouchedSince: Timestamp?
 
     package enum Outcome: UInt8, CommandOutcome {
         case uploadAborted = 45
@@ -32,20 +27,5 @@ package struct AbortUpload: Command {
         if let time = self.untouchedSince, progress.touched > time { return .uploadActive }
         try entry.uploads.abort(self.upload)
         return .uploadAborted
-    }
-}
-
-extension AbortUpload: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.upload)
-        writer.writeOptional(self.untouchedSince) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            upload: try UploadName(from: &reader),
-            untouchedSince: try reader.readOptional { (reader) throws(FormatError) in
-                try reader.readTimestamp()
-            })
     }
 }

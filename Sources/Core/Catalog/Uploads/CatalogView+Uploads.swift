@@ -13,10 +13,7 @@ extension CatalogView {
 
     /// Returns the bytes that an upload counts against the quota, or 0 if it isn't open.
     package func heldBytes(of name: UploadName) throws(StoreError) -> UInt64 {
-        guard let progress = try self.progress(of: name) else { return 0 }
-        if let held = progress.heldBytes { return held }
-        // In earlier releases only file uploads counted, with their declared size.
-        return try self.fileUpload(name)?.plan.sizeBytes ?? 0
+        try self.progress(of: name)?.heldBytes ?? 0
     }
 
     package func completedUpload(_ name: UploadName) throws(StoreError) -> CompletedUpload? {

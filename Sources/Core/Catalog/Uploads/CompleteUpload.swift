@@ -8,7 +8,7 @@ import Wire
 /// The edge first reads all parts at one revision and validates the client's list against them. If
 /// another part has arrived since, the command is refused with `.uploadChanged`, and the edge
 /// starts over.
-package struct CompleteUpload: Command {
+@Wire package struct CompleteUpload: Command {
     package static let rules = CommandRules(
         tag: 19, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -19,41 +19,26 @@ package struct CompleteUpload: Command {
     package let parts: PartTable
     /// The upload's remaining parts, which the sweep releases. Decoding fails if they overlap with
     /// `parts`.
-    package let leftOut: PartSet
+    package private(set) var leftOut = PartSet()
     package let etag: ObjectETag
-    package let sha256: [UInt8]?
-    package let checksums: [ObjectChecksum]
-    package let precondition: ObjectPrecondition
+    @Limit(32...32) package private(set) var sha256: [UInt8]?
+    @Limit(CatalogLimits.checksumsPerObject)
+    package private(set) var checksums: [ObjectChecksum] = []
+    package private(set) var precondition: ObjectPrecondition = .none
 
-    package init(
-        upload: UploadName, key: ObjectKey, revision: UInt64, parts: PartTable,
-        leftOut: PartSet = PartSet(), etag: ObjectETag, sha256: [UInt8]? = nil,
-        checksums: [ObjectChecksum] = [], precondition: ObjectPrecondition = .none
-    ) {
-        self.upload = upload
-        self.key = key
-        self.revision = revision
-        self.parts = parts
-        self.leftOut = leftOut
-        self.etag = etag
-        self.sha256 = sha256
-        self.checksums = checksums
-        self.precondition = precondition
-    }
-
-    package enum Outcome: CommandOutcome, ConditionalOutcome {
-        case stored(VersionID, at: Timestamp)
-        case noSuchBucket
-        case quotaExceeded
+    @Wire package enum Outcome: CommandOutcome, ConditionalOutcome {
+        @Tag(22) case stored(VersionID, at: Timestamp)
+        @Tag(21) case noSuchBucket
+        @Tag(237) case quotaExceeded
         /// The upload doesn't exist, was aborted, was completed more than
         /// `CatalogLimits.completedUploadLifetime` ago, or belongs to another key.
-        case noSuchUpload
+        @Tag(41) case noSuchUpload
         /// A part arrived after `revision`. Read the parts again and retry.
-        case uploadChanged(revision: UInt64)
+        @Tag(43) case uploadChanged(revision: UInt64)
         /// The upload was already completed, as this version.
-        case uploadAlreadyCompleted(VersionID, at: Timestamp)
-        case preconditionFailed
-        case noSuchKey
+        @Tag(44) case uploadAlreadyCompleted(VersionID, at: Timestamp)
+        @Tag(23) case preconditionFailed
+        @Tag(24) case noSuchKey
     }
 
     package var slot: Slot? { self.upload.bucket.slot }
@@ -78,7 +63,7 @@ package struct CompleteUpload: Command {
         guard
             try entry.objects.hasQuota(
                 for: self.parts.sizeBytes, replacing: current, in: bucket,
-                heldBytes: progress.heldBytes ?? 0)
+                heldBytes: progress.heldBytes)
         else { return .quotaExceeded }
 
         try entry.uploads.deleteRows(of: name)
@@ -98,69 +83,6 @@ package struct CompleteUpload: Command {
         try entry.objects.makeCurrent(head, of: self.key, in: name.bucket)
         return .stored(head.version, at: head.modified)
     }
-}
 
-extension CompleteUpload: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.upload)
-        writer.write(self.key)
-        writer.write(self.revision)
-        writer.write(self.parts)
-        writer.write(self.leftOut)
-        writer.write(self.etag)
-        writer.writeOptional(self.sha256) { $0.writeBytes($1) }
-        writer.writeMessages(self.checksums)
-        writer.write(self.precondition)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let upload = try UploadName(from: &reader)
-        let key = try ObjectKey(from: &reader)
-        let revision = try reader.read(UInt64.self)
-        let parts = try PartTable(from: &reader)
-        let at = reader.offset
-        let leftOut = try PartSet(from: &reader)
-        guard leftOut.isDisjoint(with: parts) else {
-            throw .invalid(field: "parts left out", offset: at)
-        }
-        self.init(
-            upload: upload, key: key, revision: revision, parts: parts, leftOut: leftOut,
-            etag: try ObjectETag(from: &reader),
-            sha256: try reader.readSHA256(),
-            checksums: try reader.readMessages(
-                field: "checksums", limit: CatalogLimits.checksumsPerObject),
-            precondition: try ObjectPrecondition(from: &reader))
-    }
-}
-
-extension CompleteUpload.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .stored(let version, let time): writer.write(tag: 22, version, time)
-        case .noSuchBucket: writer.write(UInt8(21))
-        case .quotaExceeded: writer.write(UInt8(237))
-        case .noSuchUpload: writer.write(UInt8(41))
-        case .uploadChanged(let revision): writer.write(tag: 43) { $0.write(revision) }
-        case .uploadAlreadyCompleted(let version, let time): writer.write(tag: 44, version, time)
-        case .preconditionFailed: writer.write(UInt8(23))
-        case .noSuchKey: writer.write(UInt8(24))
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 22:
-            self = .stored(VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())
-        case 21: self = .noSuchBucket
-        case 237: self = .quotaExceeded
-        case 41: self = .noSuchUpload
-        case 43: self = .uploadChanged(revision: try reader.read())
-        case 44:
-            self = .uploadAlreadyCompleted(
-                VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())
-        case 23: self = .preconditionFailed
-        case 24: self = .noSuchKey
-        default: throw reader.unknownOutcome
-        }
-    }
+    private var isWellFormed: Bool { self.leftOut.isDisjoint(with: self.parts) }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Opens a multipart upload. Any edge may then store its parts, concurrently and in any order.
-package struct OpenUpload: Command {
+@Wire package struct OpenUpload: Command {
     package static let rules = CommandRules(
         tag: 17, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -12,29 +12,16 @@ package struct OpenUpload: Command {
     /// The version of the bucket whose key will encrypt the parts. If it isn't the current one, the
     /// command is refused with `.bucketReplaced`.
     package let sealedFor: VersionID
-    package let attributes: ObjectAttributes
-    package let checksum: UploadChecksum?
+    package private(set) var attributes = ObjectAttributes()
+    package private(set) var checksum: UploadChecksum?
     /// See `Upload.isImplicit`.
-    package let isImplicit: Bool
+    package private(set) var isImplicit = false
 
-    package init(
-        bucket: BucketName, key: ObjectKey, sealedFor: VersionID,
-        attributes: ObjectAttributes = ObjectAttributes(), checksum: UploadChecksum? = nil,
-        isImplicit: Bool = false
-    ) {
-        self.bucket = bucket
-        self.key = key
-        self.sealedFor = sealedFor
-        self.attributes = attributes
-        self.checksum = checksum
-        self.isImplicit = isImplicit
-    }
-
-    package enum Outcome: CommandOutcome {
-        case uploadOpened(UploadID)
-        case noSuchBucket
+    @Wire package enum Outcome: CommandOutcome {
+        @Tag(40) case uploadOpened(UploadID)
+        @Tag(21) case noSuchBucket
         /// The bucket was deleted and recreated with a different key.
-        case bucketReplaced
+        @Tag(30) case bucketReplaced
     }
 
     package var slot: Slot? { self.bucket.slot }
@@ -56,43 +43,5 @@ package struct OpenUpload: Command {
                 listed.row)
         }
         return .uploadOpened(id)
-    }
-}
-
-extension OpenUpload: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.bucket)
-        writer.write(self.key)
-        writer.write(self.sealedFor.rawValue)
-        writer.write(self.attributes)
-        writer.writeOptionalMessage(self.checksum)
-        writer.write(self.isImplicit)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            bucket: try BucketName(from: &reader), key: try ObjectKey(from: &reader),
-            sealedFor: VersionID(rawValue: try reader.read()),
-            attributes: try ObjectAttributes(from: &reader),
-            checksum: try reader.readOptionalMessage(), isImplicit: try reader.readBool())
-    }
-}
-
-extension OpenUpload.Outcome {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .uploadOpened(let id): writer.write(tag: 40) { $0.write(id.rawValue) }
-        case .noSuchBucket: writer.write(UInt8(21))
-        case .bucketReplaced: writer.write(UInt8(30))
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        switch try reader.read(UInt8.self) {
-        case 40: self = .uploadOpened(UploadID(rawValue: try reader.read()))
-        case 21: self = .noSuchBucket
-        case 30: self = .bucketReplaced
-        default: throw reader.unknownOutcome
-        }
     }
 }

@@ -14,8 +14,7 @@ struct Uploads {
         let name = UploadName(bucket: bucket, id: upload.id)
         let now = self.entry.now
         self.entry.put(CatalogFamilies.rows, CatalogKeys.upload(name), upload.row)
-        var progress = UploadProgress(revision: 0, touched: now)
-        progress.heldBytes = reservedBytes
+        let progress = UploadProgress(revision: 0, touched: now, heldBytes: reservedBytes)
         self.setProgress(of: name, progress)
         try self.entry.quotas.addUsage(Int64(clamping: reservedBytes), to: bucket)
         self.entry.put(CatalogFamilies.rows, CatalogKeys.uploadAge(name, touched: now), [])

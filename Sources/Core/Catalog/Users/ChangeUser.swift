@@ -4,17 +4,12 @@ import Wire
 
 /// Updates an account. Users may change their own profile, and administrators anything. Disabling a
 /// user suspends all their credentials.
-package struct ChangeUser: Command {
+@Wire package struct ChangeUser: Command {
     package static let rules = CommandRules(
         tag: 50, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let name: UserName
-    package let changes: UserChanges
-
-    package init(_ name: UserName, _ changes: UserChanges) {
-        self.name = name
-        self.changes = changes
-    }
+    @Label("_") package let name: UserName
+    @Label("_") package let changes: UserChanges
 
     package enum Outcome: UInt8, CommandOutcome {
         case userChanged = 52
@@ -40,16 +35,14 @@ package struct ChangeUser: Command {
 }
 
 /// New settings for an account. A `nil` property leaves its setting unchanged.
-package struct UserChanges: Equatable, Sendable {
+@Wire package struct UserChanges: WireMessage, Equatable {
     package var isAdministrator: Bool?
     package var isDisabled: Bool?
     package var mayCreateBuckets: Bool?
-    package var displayName: String?
-    package var email: String?
+    @Limit(CatalogLimits.userLabelBytes) package var displayName: String?
+    @Limit(CatalogLimits.userLabelBytes) package var email: String?
     /// Whether an administrator vouches for `email`.
     package var confirmsEmail = false
-
-    package init() {}
 
     package func apply(to user: inout User) {
         user.isAdministrator = self.isAdministrator ?? user.isAdministrator
@@ -80,47 +73,4 @@ extension OpenEntry {
 
     /// Wakes a user's long polls and WebSockets, which then check their credentials again.
     func wakeClients(of user: UserName) { self.invalidate(.drive(user.drive)) }
-}
-
-extension ChangeUser: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-        writer.write(self.changes)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let name = try UserName(from: &reader)
-        self.init(name, try UserChanges(from: &reader))
-    }
-}
-
-extension UserChanges: WireMessage {
-    /// Marks `confirmsEmail`. It precedes the optional last field, a Boolean, which can't be 2.
-    private static let confirmationTag: UInt8 = 2
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeOptional(self.isAdministrator) { $0.write($1) }
-        writer.writeOptional(self.isDisabled) { $0.write($1) }
-        writer.writeOptional(self.displayName) { $0.writeString($1) }
-        writer.writeOptional(self.email) { $0.writeString($1) }
-        if self.confirmsEmail { writer.write(Self.confirmationTag) }
-        if let mayCreateBuckets { writer.write(mayCreateBuckets) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        func flag(_ reader: inout ByteReader) throws(FormatError) -> Bool { try reader.readBool() }
-        func label(_ reader: inout ByteReader) throws(FormatError) -> String {
-            try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes)
-        }
-        self.isAdministrator = try reader.readOptional(flag)
-        self.isDisabled = try reader.readOptional(flag)
-        self.displayName = try reader.readOptional(label)
-        self.email = try reader.readOptional(label)
-        var ahead = reader
-        if ahead.remaining > 0, try ahead.read(UInt8.self) == Self.confirmationTag {
-            self.confirmsEmail = true
-            reader = ahead
-        }
-        if reader.remaining > 0 { self.mayCreateBuckets = try reader.readBool() }
-    }
 }

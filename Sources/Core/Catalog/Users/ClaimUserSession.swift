@@ -5,21 +5,14 @@ import Wire
 /// Gives a pending session its token, which makes it usable. This succeeds once.
 ///
 /// Any node may propose it, because the leader verified the password when it created the session.
-package struct ClaimUserSession: Command {
+@Wire package struct ClaimUserSession: Command {
     package static let rules = CommandRules(tag: 207, scope: .dataGroups, proposer: .edge)
 
     /// The ID of the sign-in, under which the pending session is stored.
-    package let login: TokenHash
-    package let user: UserName
+    @Label("_") package let login: TokenHash
+    @Label("of") package let user: UserName
     package let token: TokenHash
     package let lifetimeSeconds: UInt32
-
-    package init(_ login: TokenHash, of user: UserName, token: TokenHash, lifetimeSeconds: UInt32) {
-        self.login = login
-        self.user = user
-        self.token = token
-        self.lifetimeSeconds = lifetimeSeconds
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case sessionClaimed = 208
@@ -44,20 +37,5 @@ package struct ClaimUserSession: Command {
         try CreateUserSession.delete(pending, in: entry)
         try entry.slotRows.set(UserSessionRows.self, key, to: session.encoded)
         return .sessionClaimed
-    }
-}
-
-extension ClaimUserSession: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.login)
-        writer.write(self.user)
-        writer.write(self.token)
-        writer.write(self.lifetimeSeconds)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            try TokenHash(from: &reader), of: try UserName(from: &reader),
-            token: try TokenHash(from: &reader), lifetimeSeconds: try reader.read())
     }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates a user and their drive.
-package struct CreateUser: Command {
+@Wire package struct CreateUser: Command {
     package static let rules = CommandRules(
         tag: 48, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
@@ -12,20 +12,9 @@ package struct CreateUser: Command {
     /// The initial password, or `nil` if the user will be invited.
     package let password: PasswordRecord?
     /// The drive's encryption key, wrapped with the master key.
-    package let wrappedKey: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) package let wrappedKey: [UInt8]
     /// The drive's quota in bytes, or `nil` if it is unlimited.
-    package let quotaBytes: UInt64?
-
-    package init(
-        name: UserName, isAdministrator: Bool, password: PasswordRecord?, wrappedKey: [UInt8],
-        quotaBytes: UInt64? = nil
-    ) {
-        self.name = name
-        self.isAdministrator = isAdministrator
-        self.password = password
-        self.wrappedKey = wrappedKey
-        self.quotaBytes = quotaBytes
-    }
+    package private(set) var quotaBytes: UInt64?
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case userCreated = 48
@@ -54,26 +43,5 @@ package struct CreateUser: Command {
             self.name.drive, of: self.name, wrappedKey: self.wrappedKey,
             quotaBytes: self.quotaBytes, in: entry)
         return .userCreated
-    }
-}
-
-extension CreateUser: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-        writer.write(self.isAdministrator)
-        writer.writeOptionalMessage(self.password)
-        writer.writeBytes(self.wrappedKey)
-        writer.writeOptional(self.quotaBytes) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            name: try UserName(from: &reader), isAdministrator: try reader.readBool(),
-            password: try reader.readOptionalMessage(),
-            wrappedKey: Array(
-                try reader.readBytes(field: "wrapped key", limit: CatalogLimits.wrappedBytes)),
-            quotaBytes: try reader.readOptional { (reader) throws(FormatError) in
-                try reader.read()
-            })
     }
 }

@@ -3,28 +3,17 @@ import Primitives
 import Wire
 
 /// Signs a user in. Only the leader proposes this, after verifying the password itself.
-package struct CreateUserSession: Command {
+@Wire package struct CreateUserSession: Command {
     package static let rules = CommandRules(
         tag: 51, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let user: UserName
     package let token: TokenHash
-    package let label: String
+    @Limit(CatalogLimits.userLabelBytes) package let label: String
     package let lifetimeSeconds: UInt32
     /// The `PasswordRecord.sha256` that the leader verified. The password may have changed since.
-    package let password: [UInt8]
+    @Limit(32) package let password: [UInt8]
     package var terms = SessionTerms()
-
-    package init(
-        user: UserName, token: TokenHash, label: String, lifetimeSeconds: UInt32,
-        password: [UInt8]
-    ) {
-        self.user = user
-        self.token = token
-        self.label = label
-        self.lifetimeSeconds = lifetimeSeconds
-        self.password = password
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case signedIn = 53
@@ -89,14 +78,12 @@ package struct CreateUserSession: Command {
 }
 
 /// The options of a sign-in.
-package struct SessionTerms: Equatable, Sendable {
+@Wire package struct SessionTerms: WireMessage, Equatable {
     package var scope: AccessScope?
     /// The verified code, which is required if the user has two-factor authentication.
     package var proof: TwoFactorProof?
     package var origin: RequestOrigin?
-    package var purpose = SignInPurpose.session
-
-    package init() {}
+    package var purpose: SignInPurpose = .session
 }
 
 /// What a correct password achieves. Raw values are stored and never change.
@@ -106,54 +93,4 @@ package enum SignInPurpose: UInt8, WireMessage {
     case reauthentication = 1
     /// Creates a session for an app to claim. See `UserSession.isPending`.
     case pendingSession = 2
-
-    package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let purpose = Self(rawValue: try reader.read()) else {
-            throw .invalid(field: "purpose", offset: at)
-        }
-        self = purpose
-    }
-}
-
-extension SessionTerms: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeOptionalMessage(self.scope)
-        writer.writeOptionalMessage(self.proof)
-        writer.writeOptionalMessage(self.origin)
-        if self.purpose != .session { writer.write(self.purpose) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.scope = try reader.readOptionalMessage()
-        self.proof = try reader.readOptionalMessage()
-        self.origin = try reader.readOptionalMessage()
-        guard reader.remaining > 0 else { return }
-        self.purpose = try SignInPurpose(from: &reader)
-        guard self.purpose != .session else {
-            throw .invalid(field: "terms", offset: reader.offset)
-        }
-    }
-}
-
-extension CreateUserSession: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.user)
-        writer.write(self.token)
-        writer.writeString(self.label)
-        writer.write(self.lifetimeSeconds)
-        writer.writeBytes(self.password)
-        writer.write(self.terms)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            user: try UserName(from: &reader), token: try TokenHash(from: &reader),
-            label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
-            lifetimeSeconds: try reader.read(),
-            password: Array(try reader.readBytes(field: "password", limit: 32)))
-        self.terms = try SessionTerms(from: &reader)
-    }
 }

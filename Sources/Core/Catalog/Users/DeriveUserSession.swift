@@ -4,20 +4,14 @@ import Wire
 
 /// Creates a session for files only, on the authority of a session without a scope. It outlasts
 /// that session.
-package struct DeriveUserSession: Command {
+@Wire package struct DeriveUserSession: Command {
     package static let rules = CommandRules(tag: 183, scope: .dataGroups, proposer: .edge)
 
-    package let token: TokenHash
-    package let parent: TokenHash
-    package let user: UserName
+    @Label("_") package let token: TokenHash
+    @Label("from") package let parent: TokenHash
+    @Label("of") package let user: UserName
     /// The client's address, and the new session's label.
     package let origin: RequestOrigin
-
-    package init(
-        _ token: TokenHash, from parent: TokenHash, of user: UserName, origin: RequestOrigin
-    ) {
-        (self.token, self.parent, self.user, self.origin) = (token, parent, user, origin)
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case signedIn = 53
@@ -44,20 +38,5 @@ package struct DeriveUserSession: Command {
         subject.origin = self.origin
         try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)
         return .signedIn
-    }
-}
-
-extension DeriveUserSession: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.token)
-        writer.write(self.parent)
-        writer.write(self.user)
-        writer.write(self.origin)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try self.init(
-            TokenHash(from: &reader), from: TokenHash(from: &reader), of: UserName(from: &reader),
-            origin: RequestOrigin(from: &reader))
     }
 }

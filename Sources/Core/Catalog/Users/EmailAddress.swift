@@ -40,20 +40,14 @@ enum EmailClaimRows: SlotRowKind {
 }
 
 /// Claims an email address for a user, unless its claim has changed since the caller read it.
-package struct ClaimEmail: Command {
+@Wire package struct ClaimEmail: Command {
     package static let rules = CommandRules(
         tag: 119, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
-    package let address: EmailAddress
-    package let user: UserName
+    @Label("_") package let address: EmailAddress
+    @Label("for") package let user: UserName
     /// The previous claimant, who no longer has the address.
-    package let previous: UserName?
-
-    package init(_ address: EmailAddress, for user: UserName, replacing previous: UserName?) {
-        self.address = address
-        self.user = user
-        self.previous = previous
-    }
+    @Label("replacing") package let previous: UserName?
 
     package enum Outcome: UInt8, CommandOutcome {
         case emailClaimed = 119
@@ -73,11 +67,10 @@ package struct ClaimEmail: Command {
 }
 
 /// Returns the user who last claimed an email address.
-package struct EmailClaimQuery: Query {
-    package static let rules = QueryRules(tag: 119, answerTag: 119, mayAnswerFromMemory: true)
+@Wire package struct EmailClaimQuery: Query {
+    package static let rules = QueryRules(tag: 119, mayAnswerFromMemory: true)
 
-    package let address: EmailAddress
-    package init(_ address: EmailAddress) { self.address = address }
+    @Label("_") package let address: EmailAddress
 
     package var slot: Slot? { self.address.slot }
 
@@ -97,27 +90,5 @@ extension EmailAddress: WireMessage {
             throw .invalid(field: "email", offset: at)
         }
         self = address
-    }
-}
-
-extension ClaimEmail: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.address)
-        writer.write(self.user)
-        writer.writeOptionalMessage(self.previous)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            try EmailAddress(from: &reader), for: try UserName(from: &reader),
-            replacing: try reader.readOptionalMessage())
-    }
-}
-
-extension EmailClaimQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.address) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try EmailAddress(from: &reader))
     }
 }

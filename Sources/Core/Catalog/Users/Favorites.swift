@@ -4,10 +4,10 @@ import Wire
 
 /// The items that a user has starred, newest first. They may be in any drive. The list grants
 /// nothing, so it may name items that the user can no longer see.
-package struct Favorites: Equatable, Sendable {
+@Wire package struct Favorites: WireMessage, Equatable {
     package static let maxCount = 1_000
 
-    package fileprivate(set) var items: [DriveItem] = []
+    @Limit(Self.maxCount) package fileprivate(set) var items: [DriveItem] = []
 }
 
 enum FavoriteRows: SlotRowKind {
@@ -29,11 +29,10 @@ enum FavoriteRows: SlotRowKind {
 }
 
 /// Returns a user's favorites.
-package struct FavoritesQuery: Query {
-    package static let rules = QueryRules(tag: 126, answerTag: 126, mayAnswerFromMemory: true)
+@Wire package struct FavoritesQuery: Query {
+    package static let rules = QueryRules(tag: 126, mayAnswerFromMemory: true)
 
-    package let user: UserName
-    package init(of user: UserName) { self.user = user }
+    @Label("of") package let user: UserName
 
     package var slot: Slot? { self.user.slot }
 
@@ -43,14 +42,13 @@ package struct FavoritesQuery: Query {
 }
 
 /// Adds to and removes from a user's favorites.
-package struct ChangeFavorites: ScopedCommand {
+@Wire package struct ChangeFavorites: ScopedCommand {
     package static let rules = CommandRules(
         tag: 126, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let subject: Subject
     package let added: DriveItem?
-    /// At most `Favorites.maxCount`.
-    package let removed: [DriveItem]
+    @Limit(Favorites.maxCount) package let removed: [DriveItem]
 
     package init(
         of subject: some SubjectConvertible, adding added: DriveItem? = nil,
@@ -82,41 +80,5 @@ package struct ChangeFavorites: ScopedCommand {
             FavoriteRows.self, FavoriteRows.key(of: self.user),
             to: favorites.items.isEmpty ? nil : favorites.encoded)
         return .favoritesChanged
-    }
-}
-
-extension Favorites: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.writeMessages(self.items)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.items = try reader.readMessages(field: "favorites", limit: Self.maxCount)
-    }
-}
-
-extension FavoritesQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.user) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(of: try UserName(from: &reader))
-    }
-}
-
-extension ChangeFavorites: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.subject)
-        writer.writeOptionalMessage(self.added)
-        writer.writeMessages(self.removed)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.subject = try Subject(from: &reader)
-        self.added = try reader.readOptionalMessage()
-        self.removed = try reader.readMessages(field: "favorites", limit: Favorites.maxCount)
     }
 }

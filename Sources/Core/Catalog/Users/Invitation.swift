@@ -3,26 +3,20 @@ import Primitives
 import Wire
 
 /// A single-use token that lets a user set a password. An administrator sends it as a link.
-package struct Invitation: Equatable, Sendable {
+@Wire package struct Invitation: WireMessage, Equatable {
     /// The hash of the invitation's secret.
     package let token: TokenHash
     package let expires: Timestamp
 }
 
 /// Invites a user to set a password, and revokes their old password, sessions and access keys.
-package struct InviteUser: Command {
+@Wire package struct InviteUser: Command {
     package static let rules = CommandRules(
         tag: 53, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let name: UserName
+    @Label("_") package let name: UserName
     package let token: TokenHash
     package let lifetimeSeconds: UInt32
-
-    package init(_ name: UserName, token: TokenHash, lifetimeSeconds: UInt32) {
-        self.name = name
-        self.token = token
-        self.lifetimeSeconds = lifetimeSeconds
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case userInvited = 62
@@ -50,19 +44,13 @@ package struct InviteUser: Command {
 
 /// Sets an invited user's password. Only the leader proposes this, after verifying the invitation's
 /// secret.
-package struct AcceptInvitation: Command {
+@Wire package struct AcceptInvitation: Command {
     package static let rules = CommandRules(
         tag: 54, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    package let name: UserName
-    package let token: TokenHash
+    @Label("_") package let token: TokenHash
+    @Label("of") package let name: UserName
     package let password: PasswordRecord
-
-    package init(_ token: TokenHash, of name: UserName, password: PasswordRecord) {
-        self.name = name
-        self.token = token
-        self.password = password
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case passwordSet = 50
@@ -86,44 +74,5 @@ package struct AcceptInvitation: Command {
         user.password = self.password
         try entry.set(user)
         return .passwordSet
-    }
-}
-
-extension Invitation: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.token)
-        writer.write(self.expires)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(token: try TokenHash(from: &reader), expires: try reader.readTimestamp())
-    }
-}
-
-extension InviteUser: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-        writer.write(self.token)
-        writer.write(self.lifetimeSeconds)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let name = try UserName(from: &reader)
-        self.init(
-            name, token: try TokenHash(from: &reader), lifetimeSeconds: try reader.read())
-    }
-}
-
-extension AcceptInvitation: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-        writer.write(self.token)
-        writer.write(self.password)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let name = try UserName(from: &reader)
-        self.init(
-            try TokenHash(from: &reader), of: name, password: try PasswordRecord(from: &reader))
     }
 }

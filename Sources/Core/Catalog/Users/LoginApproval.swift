@@ -6,7 +6,7 @@ import Wire
 ///
 /// The app polls without knowing its user, so this row is in the slot of the sign-in's ID. It only
 /// leads to the user's pending session, which has the same ID, and grants nothing itself.
-package struct LoginApproval: Equatable, Sendable {
+@Wire package struct LoginApproval: WireMessage, Equatable {
     /// How long an approval and its pending session wait for the app.
     package static let lifetimeSeconds: UInt32 = 20 * 60
 
@@ -39,16 +39,11 @@ enum LoginApprovalRows: SlotRowKind {
 }
 
 /// Records who approved an app's sign-in. The first approval wins.
-package struct ApproveLogin: Command {
+@Wire package struct ApproveLogin: Command {
     package static let rules = CommandRules(tag: 206, scope: .dataGroups, proposer: .edge)
 
-    package let login: TokenHash
-    package let user: UserName
-
-    package init(_ login: TokenHash, by user: UserName) {
-        self.login = login
-        self.user = user
-    }
+    @Label("_") package let login: TokenHash
+    @Label("by") package let user: UserName
 
     package enum Outcome: UInt8, CommandOutcome {
         case loginApproved = 206
@@ -70,11 +65,10 @@ package struct ApproveLogin: Command {
 }
 
 /// Looks up the approval of a sign-in.
-package struct LoginApprovalQuery: Query {
-    package static let rules = QueryRules(tag: 206, answerTag: 206, mayAnswerFromMemory: true)
+@Wire package struct LoginApprovalQuery: Query {
+    package static let rules = QueryRules(tag: 206, mayAnswerFromMemory: true)
 
-    package let login: TokenHash
-    package init(_ login: TokenHash) { self.login = login }
+    @Label("_") package let login: TokenHash
 
     package var slot: Slot? { LoginApprovalRows.slot(of: self.login) }
 
@@ -82,39 +76,5 @@ package struct LoginApprovalQuery: Query {
         let key = LoginApprovalRows.key(of: self.login)
         return try view.row(CatalogFamilies.rows, key, as: LoginApproval.self).map { .found($0) }
             ?? .absent
-    }
-}
-
-extension LoginApproval: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.user)
-        writer.write(self.expires)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.init(user: try UserName(from: &reader), expires: try reader.readTimestamp())
-    }
-}
-
-extension ApproveLogin: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.login)
-        writer.write(self.user)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try TokenHash(from: &reader), by: try UserName(from: &reader))
-    }
-}
-
-extension LoginApprovalQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.login) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try TokenHash(from: &reader))
     }
 }

@@ -4,12 +4,11 @@ import Wire
 
 /// Permanently deletes a team, after its members and drives have been removed. The name is never
 /// reused.
-package struct RemoveTeam: Command {
+@Wire package struct RemoveTeam: Command {
     package static let rules = CommandRules(
         tag: 61, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let name: UserName
-    package init(_ name: UserName) { self.name = name }
+    @Label("_") package let name: UserName
 
     package enum Outcome: UInt8, CommandOutcome {
         case teamRemoved = 78
@@ -26,13 +25,5 @@ package struct RemoveTeam: Command {
         team.members = []
         entry.set(team)
         return .teamRemoved
-    }
-}
-
-extension RemoveTeam: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.name) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(try UserName(from: &reader))
     }
 }

@@ -4,18 +4,13 @@ import Wire
 
 /// Permanently deletes a user, and transfers or deletes their personal drive. The name is never
 /// reused. If the user is already deleted, only the drive is affected.
-package struct RemoveUser: Command {
+@Wire package struct RemoveUser: Command {
     package static let rules = CommandRules(
         tag: 55, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let name: UserName
+    @Label("_") package let name: UserName
     /// The drive's new owner, or `nil` to delete the drive.
     package let heir: UserName?
-
-    package init(_ name: UserName, heir: UserName?) {
-        self.name = name
-        self.heir = heir
-    }
 
     package enum Outcome: UInt8, CommandOutcome {
         case userRemoved = 64
@@ -65,17 +60,5 @@ extension OpenEntry {
             item: DriveItem(.root, in: drive), recipient: heir, role: .manager, name: drive.text,
             isFolder: true, sharedBy: former, change: self.version)
         self.put(rows, CatalogKeys.shareNotice(notice), notice.encoded)
-    }
-}
-
-extension RemoveUser: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-        writer.writeOptionalMessage(self.heir)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let name = try UserName(from: &reader)
-        self.init(name, heir: try reader.readOptionalMessage())
     }
 }

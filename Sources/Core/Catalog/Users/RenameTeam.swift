@@ -3,17 +3,12 @@ import Primitives
 import Wire
 
 /// Sets a team's display name. Administrators and the team's managers may do this.
-package struct RenameTeam: Command {
+@Wire package struct RenameTeam: Command {
     package static let rules = CommandRules(
         tag: 121, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let name: UserName
-    package let displayName: String
-
-    package init(_ name: UserName, to displayName: String) {
-        self.name = name
-        self.displayName = displayName
-    }
+    @Label("_") package let name: UserName
+    @Label("to") @Limit(CatalogLimits.userLabelBytes) package let displayName: String
 
     package enum Outcome: UInt8, CommandOutcome {
         case teamRenamed = 121
@@ -33,18 +28,5 @@ package struct RenameTeam: Command {
         team.displayName = self.displayName
         entry.set(team)
         return .teamRenamed
-    }
-}
-
-extension RenameTeam: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-        writer.writeString(self.displayName)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            try UserName(from: &reader),
-            to: try reader.readString(field: "display name", limit: CatalogLimits.userLabelBytes))
     }
 }

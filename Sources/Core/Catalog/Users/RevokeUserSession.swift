@@ -3,17 +3,12 @@ import Primitives
 import Wire
 
 /// Revokes one of a user's sessions.
-package struct RevokeUserSession: Command {
+@Wire package struct RevokeUserSession: Command {
     package static let rules = CommandRules(
         tag: 52, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let user: UserName
-    package let token: TokenHash
-
-    package init(_ token: TokenHash, of user: UserName) {
-        self.user = user
-        self.token = token
-    }
+    @Label("_") package let token: TokenHash
+    @Label("of") package let user: UserName
 
     package enum Outcome: UInt8, CommandOutcome {
         case sessionRevoked = 55
@@ -30,17 +25,5 @@ package struct RevokeUserSession: Command {
         try CreateUserSession.delete(session, in: entry)
         entry.wakeClients(of: self.user)
         return .sessionRevoked
-    }
-}
-
-extension RevokeUserSession: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.user)
-        writer.write(self.token)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let user = try UserName(from: &reader)
-        self.init(try TokenHash(from: &reader), of: user)
     }
 }

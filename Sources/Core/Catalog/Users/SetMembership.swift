@@ -3,20 +3,14 @@ import Primitives
 import Wire
 
 /// Updates a team's member list. The authoritative role is in the user's row: see `SetMembership`.
-package struct SetTeamMember: Command {
+@Wire package struct SetTeamMember: Command {
     package static let rules = CommandRules(
         tag: 59, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let team: UserName
-    package let user: UserName
+    @Label("_") package let user: UserName
     /// The member's role, or `nil` to remove them from the list.
-    package let role: DriveRole?
-
-    package init(_ user: UserName, as role: DriveRole?, in team: UserName) {
-        self.team = team
-        self.user = user
-        self.role = role
-    }
+    @Label("as") package let role: DriveRole?
+    @Label("in") package let team: UserName
 
     package enum Outcome: UInt8, CommandOutcome {
         case teamMemberSet = 37
@@ -48,20 +42,14 @@ package struct SetTeamMember: Command {
 
 /// Sets or removes a user's role in a team. Authorization uses this row, not the team's member
 /// list.
-package struct SetMembership: Command {
+@Wire package struct SetMembership: Command {
     package static let rules = CommandRules(
         tag: 60, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let user: UserName
-    package let team: UserName
+    @Label("of") package let user: UserName
+    @Label("in") package let team: UserName
     /// The user's role, or `nil` to remove them from the team.
-    package let role: DriveRole?
-
-    package init(of user: UserName, in team: UserName, as role: DriveRole?) {
-        self.user = user
-        self.team = team
-        self.role = role
-    }
+    @Label("as") package let role: DriveRole?
 
     package enum Outcome: UInt8, CommandOutcome {
         case membershipSet = 39
@@ -88,39 +76,5 @@ package struct SetMembership: Command {
         }
         try entry.set(user)
         return .membershipSet
-    }
-}
-
-extension ByteReader {
-    fileprivate mutating func readRole() throws(FormatError) -> DriveRole? {
-        try self.readOptional { (reader) throws(FormatError) in try DriveRole(from: &reader) }
-    }
-}
-
-extension SetTeamMember: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.team)
-        writer.write(self.user)
-        writer.writeOptional(self.role) { $0.write($1.rawValue) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let team = try UserName(from: &reader)
-        let user = try UserName(from: &reader)
-        self.init(user, as: try reader.readRole(), in: team)
-    }
-}
-
-extension SetMembership: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.user)
-        writer.write(self.team)
-        writer.writeOptional(self.role) { $0.write($1.rawValue) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let user = try UserName(from: &reader)
-        let team = try UserName(from: &reader)
-        self.init(of: user, in: team, as: try reader.readRole())
     }
 }

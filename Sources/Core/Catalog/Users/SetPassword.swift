@@ -4,17 +4,12 @@ import Wire
 
 /// Sets a user's password, and revokes their sessions and access keys. Users may change their own
 /// password shortly after entering the old one.
-package struct SetPassword: Command {
+@Wire package struct SetPassword: Command {
     package static let rules = CommandRules(
         tag: 49, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let name: UserName
-    package let password: PasswordRecord
-
-    package init(_ password: PasswordRecord, of name: UserName) {
-        self.name = name
-        self.password = password
-    }
+    @Label("_") package let password: PasswordRecord
+    @Label("of") package let name: UserName
 
     package enum Outcome: UInt8, CommandOutcome {
         case passwordSet = 50
@@ -35,17 +30,5 @@ package struct SetPassword: Command {
         user.replacePassword(with: self.password)
         try entry.set(user)
         return .passwordSet
-    }
-}
-
-extension SetPassword: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.name)
-        writer.write(self.password)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let name = try UserName(from: &reader)
-        self.init(try PasswordRecord(from: &reader), of: name)
     }
 }

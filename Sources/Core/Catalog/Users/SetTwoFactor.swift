@@ -4,17 +4,12 @@ import Wire
 
 /// Enables or disables two-factor authentication. Users may do this for themselves shortly after
 /// signing in. Administrators can only disable it, for a user who has lost their authenticator.
-package struct SetTwoFactor: Command {
+@Wire package struct SetTwoFactor: Command {
     package static let rules = CommandRules(
         tag: 57, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let user: UserName
-    package let factor: TwoFactor?
-
-    package init(_ factor: TwoFactor?, of user: UserName) {
-        self.user = user
-        self.factor = factor
-    }
+    @Label("_") package let factor: TwoFactor?
+    @Label("of") package let user: UserName
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case twoFactorSet = 35
@@ -38,17 +33,5 @@ package struct SetTwoFactor: Command {
         try entry.set(self.factor, of: self.user)
         entry.wakeClients(of: self.user)
         return .twoFactorSet
-    }
-}
-
-extension SetTwoFactor: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.user)
-        writer.writeOptionalMessage(self.factor)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let user = try UserName(from: &reader)
-        self.init(try reader.readOptionalMessage(), of: user)
     }
 }

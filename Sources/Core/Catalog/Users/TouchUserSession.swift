@@ -4,17 +4,12 @@ import Wire
 
 /// Records the use of a session, and renews its lifetime, so that a device stays signed in
 /// while it syncs. Edges send it at most once per `CatalogLimits.sessionUseInterval`.
-package struct TouchUserSession: Command {
+@Wire package struct TouchUserSession: Command {
     package static let rules = CommandRules(
         tag: 56, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let user: UserName
-    package let token: TokenHash
-
-    package init(_ token: TokenHash, of user: UserName) {
-        self.user = user
-        self.token = token
-    }
+    @Label("_") package let token: TokenHash
+    @Label("of") package let user: UserName
 
     package enum Outcome: UInt8, CommandOutcome {
         case sessionTouched = 34
@@ -32,17 +27,5 @@ package struct TouchUserSession: Command {
         session.use(at: entry.now)
         try entry.slotRows.set(UserSessionRows.self, key, to: session.encoded)
         return .sessionTouched
-    }
-}
-
-extension TouchUserSession: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.user)
-        writer.write(self.token)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let user = try UserName(from: &reader)
-        self.init(try TokenHash(from: &reader), of: user)
     }
 }

@@ -3,11 +3,10 @@ import Primitives
 import Wire
 
 /// Returns a user's two-factor authentication settings. The result is absent if it is disabled.
-package struct TwoFactorQuery: Query {
-    package static let rules = QueryRules(tag: 52, answerTag: 52, mayAnswerFromMemory: true)
+@Wire package struct TwoFactorQuery: Query {
+    package static let rules = QueryRules(tag: 52, mayAnswerFromMemory: true)
 
-    package let user: UserName
-    package init(of user: UserName) { self.user = user }
+    @Label("of") package let user: UserName
 
     package var slot: Slot? { self.user.slot }
 
@@ -17,13 +16,5 @@ package struct TwoFactorQuery: Query {
 
     package static func withoutSecrets(_ answer: TwoFactor) -> TwoFactor {
         answer.withoutSecrets
-    }
-}
-
-extension TwoFactorQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.user) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(of: try UserName(from: &reader))
     }
 }

@@ -34,8 +34,7 @@ package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible
     /// shared by a user called `team` would look like a team drive.
     package static let reserved: Set<String> = [
         "api", "apps", "assets", "dav", "drives", "files", "guest",
-        // "people" is a legacy name that stays reserved.
-        "holdfast", "index-php", "login", "logout", "metrics", "nobody", "ocs", "people", "public",
+        "holdfast", "index-php", "login", "logout", "metrics", "nobody", "ocs", "public",
         "remote-php", "root", "shared", "static", "status-php", "system", "team", "teams", "trash",
         "users", "webdav", "well-known", "www",
     ]

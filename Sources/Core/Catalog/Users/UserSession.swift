@@ -2,13 +2,13 @@ import Primitives
 import Wire
 
 /// A user's signed-in device or application. The cluster stores only the hash of its token.
-package struct UserSession: Equatable, Sendable {
+@Wire package struct UserSession: WireMessage, Equatable {
     package let token: TokenHash
     package let user: UserName
     /// See `User.sessionEpoch`.
     package let epoch: UInt32
     /// A name that the user recognizes, such as "laptop".
-    package let label: String
+    @Limit(CatalogLimits.userLabelBytes) package let label: String
     package let created: Timestamp
     package internal(set) var expires: Timestamp
     /// The scope, or `nil` if the session has all of its user's permissions. A session with any
@@ -79,42 +79,6 @@ package struct TokenHash: Hashable, Sendable, CustomStringConvertible {
 
     /// A prefix of the hash, which is safe to log.
     package var description: String { Hex.encode(self.sha256.prefix(8)) }
-}
-
-extension UserSession: WireMessage {
-    /// Version 2 added `scope` and `lastUsed`; version 3 added `authenticated`; version 4 added
-    /// `isPending`.
-    private static let formatVersion: UInt8 = 4
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.token)
-        writer.write(self.user)
-        writer.write(self.epoch)
-        writer.writeString(self.label)
-        writer.write(self.created)
-        writer.write(self.expires)
-        writer.writeOptionalMessage(self.scope)
-        writer.writeOptional(self.lastUsed) { $0.write($1) }
-        writer.write(self.authenticated)
-        writer.write(self.isPending)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.formatVersion)
-        self.init(
-            token: try TokenHash(from: &reader), user: try UserName(from: &reader),
-            epoch: try reader.read(),
-            label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
-            created: try reader.readTimestamp(), expires: try reader.readTimestamp())
-        guard version >= 2 else { return }
-        self.scope = try reader.readOptionalMessage()
-        self.lastUsed = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.readTimestamp()
-        }
-        if version >= 3 { self.authenticated = try reader.readTimestamp() }
-        if version >= 4 { self.isPending = try reader.readBool() }
-    }
 }
 
 extension TokenHash: WireMessage {

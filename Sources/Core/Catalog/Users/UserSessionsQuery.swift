@@ -3,11 +3,10 @@ import Primitives
 import Wire
 
 /// Returns a user's sessions that are neither expired nor revoked.
-package struct UserSessionsQuery: Query {
-    package static let rules = QueryRules(tag: 51, answerTag: 51, mayAnswerFromMemory: false)
+@Wire package struct UserSessionsQuery: Query {
+    package static let rules = QueryRules(tag: 51, mayAnswerFromMemory: false)
 
-    package let user: UserName
-    package init(of user: UserName) { self.user = user }
+    @Label("of") package let user: UserName
 
     package var slot: Slot? { self.user.slot }
 
@@ -18,23 +17,5 @@ package struct UserSessionsQuery: Query {
             try view.users.sessions(of: self.user).filter {
                 $0.epoch == user.sessionEpoch && $0.expires > now
             })
-    }
-
-    package static func write(_ answer: [UserSession], into writer: inout ByteWriter) {
-        writer.writeMessages(answer)
-    }
-
-    package static func readAnswer(
-        from reader: inout ByteReader
-    ) throws(FormatError) -> [UserSession] {
-        try reader.readMessages(field: "sessions", limit: CatalogLimits.sessionsPerUser)
-    }
-}
-
-extension UserSessionsQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.user) }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(of: try UserName(from: &reader))
     }
 }

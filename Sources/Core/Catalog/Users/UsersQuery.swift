@@ -3,17 +3,11 @@ import Primitives
 import Wire
 
 /// Returns one page of the users in this Raft group, ordered by slot and name.
-package struct UsersQuery: Query {
-    package static let rules = QueryRules(tag: 49, answerTag: 49, mayAnswerFromMemory: false)
+@Wire package struct UsersQuery: Query {
+    package static let rules = QueryRules(tag: 49, mayAnswerFromMemory: false)
 
-    package let after: UserName?
-    /// At most `CatalogLimits.usersPage`.
-    package let limit: Int
-
-    package init(after: UserName? = nil, limit: Int = CatalogLimits.usersPage) {
-        self.after = after
-        self.limit = limit
-    }
+    package private(set) var after: UserName?
+    @Limit(CatalogLimits.usersPage) package private(set) var limit: Int = CatalogLimits.usersPage
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UsersPage> {
         let rows = view.scan(CatalogKeys.users, after: self.after.map { CatalogKeys.user($0) })
@@ -42,7 +36,7 @@ package struct UsersQuery: Query {
 }
 
 /// A user, and what administrators see of their other rows.
-package struct ListedUser: Equatable, Sendable {
+@Wire package struct ListedUser: WireMessage, Equatable {
     package var user: User
     package let hasTwoFactor: Bool
     /// The bytes that count against the quota of the user's drive.
@@ -51,34 +45,3 @@ package struct ListedUser: Equatable, Sendable {
 }
 
 package typealias UsersPage = GroupPage<ListedUser, UserName>
-
-extension UsersQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeOptionalMessage(self.after)
-        writer.write(UInt32(self.limit))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(
-            after: try reader.readOptionalMessage(),
-            limit: try reader.readPageLimit(CatalogLimits.usersPage))
-    }
-}
-
-extension ListedUser: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.user)
-        writer.write(self.hasTwoFactor)
-        writer.write(self.usedBytes)
-        writer.writeOptional(self.quotaBytes) { $0.write($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.user = try User(from: &reader)
-        self.hasTwoFactor = try reader.readBool()
-        self.usedBytes = try reader.read()
-        self.quotaBytes = try reader.readOptional { (reader) throws(FormatError) in
-            try reader.read()
-        }
-    }
-}

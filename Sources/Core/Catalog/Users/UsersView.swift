@@ -61,5 +61,4 @@ package struct UsersView {
         }
         return sessions
     }
-
 }

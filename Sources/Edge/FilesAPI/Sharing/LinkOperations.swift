@@ -70,7 +70,6 @@ enum LinkOperations {
             Member("created_at", .text(ISOTime.text(link.created))),
             Member("expires_at", link.expires.map { .text(ISOTime.text($0)) } ?? .null),
             Member("password", .bool(link.password != nil)),
-            Member("copyable", .bool(link.encryptedSecret != nil)),
             Member("role", .text("\(link.terms.role)")),
             Member("downloads", .integer(link.downloads.count)),
             Member("max_downloads", link.terms.maxDownloads.map { .integer($0) } ?? .null),
@@ -124,12 +123,7 @@ enum LinkOperations {
             return try await request.drives.revealSecrets(
                 of: [(link, item)], in: file.drive, to: subject, deadline: deadline)
         }
-        guard let secret = secrets[link.token] else {
-            throw Refusal(
-                .conflict, code: "link-not-copyable",
-                "This link was created by an older release and can't be shown again. It still works"
-            )
-        }
+        guard let secret = secrets[link.token] else { throw Refusal(.internalError) }
         await request.respond(.ok, self.describe(secret: secret, request))
     }
 

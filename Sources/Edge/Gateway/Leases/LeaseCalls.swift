@@ -1,3 +1,4 @@
+import Catalog
 import Primitives
 import Wire
 
@@ -20,90 +21,44 @@ extension CachePath {
 }
 
 /// Asks for sealed frames of one chunk of a lease.
-package struct FramesRequest: Equatable, Sendable, WireMessage {
+@Wire package struct FramesRequest: WireMessage, Equatable {
     package let lease: LeaseToken
     /// The offset of the chunk in the file.
     package let position: UInt64
-    package let frames: Range<Int>
+    private let first: UInt16
+    private let count: UInt16
 
     package init(_ frames: Range<Int>, at position: UInt64, of lease: LeaseToken) {
         self.lease = lease
         self.position = position
-        self.frames = frames
+        self.first = UInt16(clamping: frames.lowerBound)
+        self.count = UInt16(clamping: frames.count)
     }
 
-    package func encode(into writer: inout ByteWriter) {
-        self.lease.encode(into: &writer)
-        writer.write(self.position)
-        writer.write(UInt16(clamping: self.frames.lowerBound))
-        writer.write(UInt16(clamping: self.frames.count))
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.lease = try LeaseToken(from: &reader)
-        self.position = try reader.read()
-        let first = Int(try reader.read(UInt16.self))
-        self.frames = first..<first + Int(try reader.read(UInt16.self))
-    }
+    package var frames: Range<Int> { Int(self.first)..<Int(self.first) + Int(self.count) }
 }
 
 /// Asks for the chunks of a lease from an offset in the file onwards.
-package struct ChunksRequest: Equatable, Sendable, WireMessage {
-    package let lease: LeaseToken
-    package let position: UInt64
-
-    package init(at position: UInt64, of lease: LeaseToken) {
-        self.lease = lease
-        self.position = position
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        self.lease.encode(into: &writer)
-        writer.write(self.position)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.lease = try LeaseToken(from: &reader)
-        self.position = try reader.read()
-    }
+@Wire package struct ChunksRequest: WireMessage, Equatable {
+    @Label("at") package let position: UInt64
+    @Label("of") package let lease: LeaseToken
 }
 
 /// A position in the feed of dropped leases that one edge keeps for one cache node.
-package struct FeedPosition: Equatable, Sendable, WireMessage {
+@Wire package struct FeedPosition: WireMessage, Equatable {
     /// A random number that identifies the feed. Every edge, and every restart, has another.
-    package var epoch: UInt64
+    package var epoch: UInt64 = 0
     /// The number of drops so far.
-    package var sequence: UInt64
-
-    package init(epoch: UInt64 = 0, sequence: UInt64 = 0) {
-        self.epoch = epoch
-        self.sequence = sequence
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.epoch)
-        writer.write(self.sequence)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.epoch = try reader.read()
-        self.sequence = try reader.read()
-    }
+    package var sequence: UInt64 = 0
 }
 
 /// A long poll for dropped leases, which also reports how leases were used.
-package struct FeedRequest: Equatable, Sendable, WireMessage {
+@Wire package struct FeedRequest: WireMessage, Equatable {
     /// Requests of one client that reused a lease, for the audit log.
-    package struct Hit: Equatable, Sendable {
+    @Wire package struct Hit: WireMessage, Equatable {
         package let lease: LeaseToken
-        package let address: String
+        @Limit(64) package let address: String
         package let count: UInt32
-
-        package init(lease: LeaseToken, address: String, count: UInt32) {
-            self.lease = lease
-            self.address = address
-            self.count = count
-        }
     }
 
     /// The maximum length of `active` and of `hits`.
@@ -112,48 +67,23 @@ package struct FeedRequest: Equatable, Sendable, WireMessage {
     /// The position of the last response that the cache node has applied.
     package var position: FeedPosition
     /// The leases with transfers in progress.
-    package var active: [LeaseToken]
-    package var hits: [Hit]
-
-    package init(position: FeedPosition, active: [LeaseToken] = [], hits: [Hit] = []) {
-        self.position = position
-        self.active = active
-        self.hits = hits
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        self.position.encode(into: &writer)
-        writer.writeArray(self.active) { $1.encode(into: &$0) }
-        writer.writeArray(self.hits) { writer, hit in
-            hit.lease.encode(into: &writer)
-            writer.writeString(hit.address)
-            writer.write(hit.count)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.position = try FeedPosition(from: &reader)
-        self.active = try reader.readArray(limit: Self.maxCount, LeaseToken.init(from:))
-        self.hits = try reader.readArray(limit: Self.maxCount) { (reader) throws(FormatError) in
-            Hit(
-                lease: try LeaseToken(from: &reader), address: try reader.readString(limit: 64),
-                count: try reader.read())
-        }
-    }
+    @Limit(Self.maxCount) package var active: [LeaseToken] = []
+    @Limit(Self.maxCount) package var hits: [Hit] = []
 }
 
 /// What has become of a cache node's leases since its last poll.
-package struct FeedResponse: Equatable, Sendable, WireMessage {
+@Wire package struct FeedResponse: WireMessage, Equatable {
     /// How far the feed is known to be complete for one group.
-    package struct Confirmation: Equatable, Sendable {
+    @Wire package struct Confirmation: WireMessage, Equatable {
         package let group: GroupID
         /// The feed reflects all changes that were acknowledged before this time, which counts from
         /// the poll's arrival at the edge. It may be negative.
-        package let offset: Duration
+        package var offset: Duration { .nanoseconds(self.offsetNanoseconds) }
+        private let offsetNanoseconds: Int64
 
         package init(group: GroupID, offset: Duration) {
             self.group = group
-            self.offset = offset
+            self.offsetNanoseconds = offset.wholeNanoseconds
         }
     }
 
@@ -165,37 +95,10 @@ package struct FeedResponse: Equatable, Sendable, WireMessage {
     /// leases that were issued at `position` or later remain reusable.
     package var hasGap = false
     /// The leases that must not be reused. Their transfers continue.
-    package var dropped: [LeaseID] = []
+    @Limit(Int.max) package var dropped: [LeaseID] = []
     /// The active leases whose access has ended. Their transfers must stop.
-    package var revoked: [LeaseID] = []
+    @Limit(FeedRequest.maxCount) package var revoked: [LeaseID] = []
     /// The active leases that this edge doesn't know. Their requests must be presented again.
-    package var unknown: [LeaseID] = []
-    package var confirmations: [Confirmation] = []
-
-    package init(position: FeedPosition) { self.position = position }
-
-    package func encode(into writer: inout ByteWriter) {
-        self.position.encode(into: &writer)
-        writer.write(self.number)
-        writer.write(self.hasGap)
-        for leases in [self.dropped, self.revoked, self.unknown] {
-            writer.writeArray(leases) { $1.encode(into: &$0) }
-        }
-        writer.writeArray(self.confirmations) { writer, confirmation in
-            writer.write(confirmation.group.rawValue)
-            writer.write(span: confirmation.offset)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.position = try FeedPosition(from: &reader)
-        self.number = try reader.read()
-        self.hasGap = try reader.readBool()
-        self.dropped = try reader.readArray(LeaseID.init(from:))
-        self.revoked = try reader.readArray(LeaseID.init(from:))
-        self.unknown = try reader.readArray(LeaseID.init(from:))
-        self.confirmations = try reader.readArray { (reader) throws(FormatError) in
-            Confirmation(group: GroupID(try reader.read()), offset: try reader.readSpan())
-        }
-    }
+    @Limit(FeedRequest.maxCount) package var unknown: [LeaseID] = []
+    @Limit(CatalogLimits.groups) package var confirmations: [Confirmation] = []
 }

@@ -138,8 +138,7 @@ package final class ReadyResponse: Sendable {
         let settings = self.settings
         self.head.encode(into: &writer)
         writer.writeArray(settings.overrides) { writer, header in
-            writer.writeString(header.name)
-            writer.writeString(header.value)
+            ObjectHeader(name: header.name, value: header.value).encode(into: &writer)
         }
         writer.writeOptional(settings.defaultMaxAge) { $0.write($1) }
         writer.write(settings.includesVersion)
@@ -151,7 +150,7 @@ package final class ReadyResponse: Sendable {
         writer.writeOptional(settings.changed) { $0.write($1.milliseconds) }
         writer.writeBytes(self.apiHeaders.bytes)
         writer.writeArray(self.crossOrigin) { $1.encode(into: &$0) }
-        writer.writeOptional(self.validity) { $0.write(span: $1) }
+        writer.writeOptional(self.validity) { $1.encode(into: &$0) }
     }
 
     convenience init(from reader: inout ByteReader) throws(FormatError) {
@@ -175,7 +174,7 @@ package final class ReadyResponse: Sendable {
         self.init(
             head, settings, apiHeaders: HeaderBlock(lines: try reader.readBytes()),
             crossOrigin: try reader.readArray(CrossOriginRule.init(from:)),
-            validity: try reader.readBool() ? try reader.readSpan() : nil)
+            validity: try reader.readBool() ? try Duration(from: &reader) : nil)
     }
 }
 

@@ -8,7 +8,7 @@ import Primitives
 ///
 /// Every write to a drive records a `BlockDigest` with the chunk that ends each block, so hashes
 /// come from the manifest. Blocks without one are read: those of parts that don't begin at a
-/// multiple of 4 MiB, of inline files, and of files from earlier releases.
+/// multiple of 4 MiB, and of inline files.
 ///
 /// Methods throw an `AccessError` if the manifest or the content can't be read.
 package final class FileBlocks {

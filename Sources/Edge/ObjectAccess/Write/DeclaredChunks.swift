@@ -66,9 +66,9 @@ struct DeclaredChunks: Sendable {
             rest = rest.dropFirst(page.count)
             let query = DeduplicatedChunksQuery(page, in: bucket.bucket.name)
             guard case .found(let found) = try await metadata.query(query, deadline: deadline),
-                found.count == page.count
+                found.chunks.count == page.count
             else { throw .broken("the fingerprint lookup returned an incomplete answer") }
-            for (fingerprint, chunk) in zip(page, found) { known[fingerprint] = chunk }
+            for (fingerprint, chunk) in zip(page, found.chunks) { known[fingerprint] = chunk }
         }
         self.chunks = chunks
         self.fingerprints = fingerprints

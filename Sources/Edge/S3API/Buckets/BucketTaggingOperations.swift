@@ -42,18 +42,13 @@ enum BucketTaggingOperations {
 }
 
 /// A bucket's tags, in the order in which they were set.
-package struct TagSet: Equatable, Sendable {
-    package struct Tag: Equatable, Sendable {
-        package let key: String
-        package let value: String
-
-        package init(_ key: String, _ value: String) {
-            self.key = key
-            self.value = value
-        }
+@Wire package struct TagSet: WireMessage, Equatable {
+    @Wire package struct Tag: WireMessage, Equatable {
+        @Label("_") @Limit(4 * TagSet.keyCharacters.upperBound) package let key: String
+        @Label("_") @Limit(4 * TagSet.valueCharacters.upperBound) package let value: String
     }
 
-    package let tags: [Tag]
+    @Limit(Self.limit) package let tags: [Tag]
 
     var isEmpty: Bool { self.tags.isEmpty }
 
@@ -117,26 +112,5 @@ package struct TagSet: Equatable, Sendable {
             }
         }
         return xml
-    }
-}
-
-/// The stored form of the bucket setting.
-extension TagSet: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.writeArray(self.tags) {
-            $0.writeString($1.key)
-            $0.writeString($1.value)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
-        self.tags = try reader.readArray(field: "tags", limit: Self.limit) {
-            (reader) throws(FormatError) in
-            Tag(try reader.readString(field: "key"), try reader.readString(field: "value"))
-        }
     }
 }

@@ -5,9 +5,9 @@ import Primitives
 import Wire
 
 /// Everything that a new node needs to find its cluster, verify it, and be admitted once.
-package struct JoinToken: Equatable, Sendable {
+@Wire package struct JoinToken: WireMessage, Equatable {
     /// A node to which the new one can apply.
-    package struct Contact: Equatable, Sendable {
+    @Wire package struct Contact: WireMessage, Equatable {
         package let node: NodeID
         package var address: SocketAddress
     }
@@ -20,15 +20,15 @@ package struct JoinToken: Equatable, Sendable {
     /// The ID that is reserved for the new node.
     package let node: NodeID
     /// The SHA-256 of the root's public key.
-    package var rootFingerprint: [UInt8]
-    package var secret: [UInt8]
-    package let contacts: [Contact]
+    @Limit(TokenHash.bytes...TokenHash.bytes) package var rootFingerprint: [UInt8]
+    @Limit(Self.secretBytes...Self.secretBytes) package var secret: [UInt8]
+    @Limit(Self.maxContacts) package let contacts: [Contact]
 
     /// The token as one word that needs no quoting in a shell.
     package var text: String { Self.prefix + Base64.encodeForURL(self.encoded) }
 }
 
-extension JoinToken: WireMessage {
+extension JoinToken {
     /// Returns `nil` unless `text` is a complete token.
     package init?(text: String) {
         guard text.hasPrefix(Self.prefix),
@@ -36,36 +36,6 @@ extension JoinToken: WireMessage {
             let token = try? JoinToken(decoding: bytes)
         else { return nil }
         self = token
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeRaw(self.cluster.bytes)
-        writer.write(self.node.rawValue)
-        writer.writeRaw(self.rootFingerprint)
-        writer.writeRaw(self.secret)
-        writer.writeArray(self.contacts) {
-            $0.write($1.node.rawValue)
-            $0.writeString($1.address.description)
-        }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        guard let cluster = ClusterID(bytes: Array(try reader.readRaw(16))) else {
-            throw .invalid(field: "cluster", offset: 0)
-        }
-        self.cluster = cluster
-        self.node = NodeID(try reader.read())
-        self.rootFingerprint = Array(try reader.readRaw(TokenHash.bytes))
-        self.secret = Array(try reader.readRaw(Self.secretBytes))
-        self.contacts = try reader.readArray(field: "contacts", limit: Self.maxContacts) {
-            (reader) throws(FormatError) in
-            let node = NodeID(try reader.read())
-            let text = try reader.readString(field: "address", limit: CatalogLimits.addressBytes)
-            guard let address = SocketAddress(text) else {
-                throw .invalid(field: "address", offset: reader.offset)
-            }
-            return Contact(node: node, address: address)
-        }
     }
 }
 
@@ -75,5 +45,17 @@ extension TokenHash {
             brokenInvariant("a SHA-256 has 32 bytes")
         }
         self = hash
+    }
+}
+
+extension SocketAddress {
+    fileprivate func encode(into writer: inout ByteWriter) { writer.writeString(self.description) }
+
+    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
+        let text = try reader.readString(field: "address", limit: CatalogLimits.addressBytes)
+        guard let address = SocketAddress(text) else {
+            throw .invalid(field: "address", offset: reader.offset)
+        }
+        self = address
     }
 }

@@ -122,7 +122,7 @@ final class NodeCredentials: ChannelSecurity {
         }
         // The operator may be installing their own certificate at this moment.
         if let pem = credentials.serverCertificate,
-            try ServerCertificateFiles(directory: directory).read(files) == self.server.pair,
+            try NodeIdentity.readServerPair(directory, files) == self.server.pair,
             try self.checked(pem).publicKey == self.server.chain.publicKey
         {
             try write(pem, to: File.serverCertificate)

@@ -163,12 +163,11 @@ export class LinksSection {
             {viewer: "can view", uploader: "file request", editor: "can edit"}[link.role],
             link.max_downloads && `${link.downloads} of ${format.count(link.max_downloads, "download")}`,
             link.detail && `inactive: ${link.detail}`,
-            !link.copyable && "can’t be shown again",
         ];
         return element("li", {"data-id": link.id}, icon("link"),
             element("div", {}, element("strong", {}, name),
                 element("small", {}, details.filter(Boolean).join(" · "))),
-            link.copyable && button("Copy link", () => this.#copy(link, name), {"aria-label": `Copy link “${name}”`}),
+            button("Copy link", () => this.#copy(link, name), {"aria-label": `Copy link “${name}”`}),
             button("Edit", () => this.#edit(link), {"aria-label": `Edit “${name}”`}),
             button("Delete", () => this.#delete(link, name), {"aria-label": `Delete “${name}”`}));
     }

@@ -53,7 +53,7 @@ export function copyInternalLink(file) {
 /** Returns null if the file has a restricted link or a file request, which an open link would bypass. */
 async function viewLink(file) {
     const links = await linksTo(file);
-    const isOpen = link => link.role === "viewer" && link.copyable
+    const isOpen = link => link.role === "viewer"
         && !(link.detail || link.label || link.max_downloads || link.password || link.expires_at);
     if (!links.every(isOpen)) return null;
     const [known] = links;
