@@ -14,7 +14,7 @@ struct TeamCommand {
                    holdfast team create TEAM [--quota SIZE]
                    holdfast team rename TEAM DISPLAY-NAME
                    holdfast team drive TEAM NAME [--quota SIZE]
-                   holdfast team delete TEAM --heir NAME | --heir nobody --yes
+                   holdfast team delete TEAM --transfer-to NAME|nobody [--yes]
 
             A team has a drive of the same name, which its members see in holdfast ls. Team
             managers manage the members. Only administrators can create and delete teams.
@@ -33,7 +33,7 @@ struct TeamCommand {
             """,
         verbs: TeamCommand.verbs,
         parser: ClientCommand.parser(
-            flags: ["json", "yes"], values: ["role", "quota", "heir"], operands: 1...3,
+            flags: ["json", "yes"], values: ["role", "quota", "transfer-to"], operands: 1...3,
             operandName: TeamCommand.verbs.joined(separator: "|")),
         run: { options, environment async throws(CommandError) in
             let command = try TeamCommand(options)
@@ -68,7 +68,7 @@ struct TeamCommand {
         }
         for (option, verbs) in [
             ("json", ["list", "members"]), ("role", ["add"]), ("quota", ["create", "drive"]),
-            ("heir", ["delete"]), ("yes", ["delete"]),
+            ("transfer-to", ["delete"]), ("yes", ["delete"]),
         ] where options.isGiven(option) && !verbs.contains(name) {
             throw .option(option, requires: verbs.joined(separator: " or "))
         }

@@ -18,7 +18,7 @@ struct UserCommand {
                    holdfast user promote|demote|disable|enable|invite|reset NAME
                    holdfast user reset-two-factor|allow-buckets|deny-buckets NAME
                    holdfast user quota NAME --quota SIZE|none
-                   holdfast user remove NAME --heir OTHER | --heir nobody --yes
+                   holdfast user remove NAME --transfer-to OTHER|nobody [--yes]
                    holdfast user policy [--directory on|off] [--require-two-factor on|off]
 
             Manage the users of a running cluster. Requires --dir DIR or HOLDFAST_DIR.
@@ -41,7 +41,7 @@ struct UserCommand {
         parser: OptionParser(
             flags: ["administrator", "adopt", "json", "yes"],
             values: [
-                "dir", "password-file", "quota", "heir", "display-name", "email", "directory",
+                "dir", "password-file", "quota", "transfer-to", "display-name", "email", "directory",
                 "require-two-factor",
             ],
             operands: 1...2, operandName: UserCommand.verbs.joined(separator: "|") + " NAME"),
@@ -83,7 +83,7 @@ struct UserCommand {
         for (option, verbs) in [
             ("json", ["list"]), ("administrator", ["add"]), ("adopt", ["add"]),
             ("quota", ["add", "quota"]),
-            ("password-file", ["add", "reset"]), ("heir", ["remove"]), ("yes", ["remove"]),
+            ("password-file", ["add", "reset"]), ("transfer-to", ["remove"]), ("yes", ["remove"]),
             ("display-name", ["add", "edit"]), ("email", ["add", "edit"]),
             ("directory", ["policy"]), ("require-two-factor", ["policy"]),
         ] where options.isGiven(option) && !verbs.contains(name) {
@@ -167,14 +167,14 @@ struct UserCommand {
 
     /// Returns the new owner of the drives, or `nil` if the operator has confirmed their deletion.
     static func heir(_ options: ParsedOptions, of command: String) throws(CommandError) -> String? {
-        guard let heir = options.value("heir") else {
-            throw .usage("\(command) requires --heir: the new owner of the drives, or nobody")
+        guard let heir = options.value("transfer-to") else {
+            throw .usage("\(command) requires --transfer-to: the new owner of the drives, or nobody")
         }
         guard heir == "nobody" else { return heir }
         guard options.flag("yes") else {
             throw .usage(
-                "--heir nobody permanently deletes every drive of \(options.operands[1]), with "
-                    + "its trash and versions; add --yes to confirm")
+                "--transfer-to nobody permanently deletes every drive of \(options.operands[1]), "
+                    + "with its trash and versions; add --yes to confirm")
         }
         return nil
     }

@@ -207,8 +207,8 @@ def test_a_member_gets_the_shares_of_a_team_and_can_leave_it(ada, bob, crew, not
 @pytest.mark.long
 def test_deleting_a_team_transfers_its_drives(admin, ada, crew):
     ada.put(f"{crew}/a", "ours")
-    assert "--heir" in admin.stderr(USAGE, "team", "delete", crew)
-    admin.run("team", "delete", crew, "--heir", admin)
+    assert "--transfer-to" in admin.stderr(USAGE, "team", "delete", crew)
+    admin.run("team", "delete", crew, "--transfer-to", admin)
     wait_for("ls shows the drive", lambda: crew in [line.get("bucket") for line in admin.json("ls", "/")])
     wait_for("the edge knows the new owner", lambda: admin.attempt("cat", f"{crew}/a").stdout == "ours")
 

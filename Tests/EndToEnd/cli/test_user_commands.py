@@ -97,7 +97,7 @@ def test_the_last_administrator_cannot_be_demoted(own_cluster):
 
 
 def test_remove_without_an_heir_needs_confirmation(cluster, user):
-    assert "--yes" in cluster.admin("user", "remove", user.name, "--heir", "nobody", fails=True)
+    assert "--yes" in cluster.admin("user", "remove", user.name, "--transfer-to", "nobody", fails=True)
     assert user.name in cluster.admin("user", "list")
-    cluster.admin("user", "remove", user.name, "--heir", "nobody", "--yes")
+    cluster.admin("user", "remove", user.name, "--transfer-to", "nobody", "--yes")
     assert user.name not in cluster.admin("user", "list")

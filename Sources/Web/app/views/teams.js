@@ -62,7 +62,7 @@ export class TeamsView {
             {text: "Drives and quotas", icon: "space", command: `holdfast team drive ${team.name} NAME`,
                 run: () => this.#run(actions.changeDrives(team))},
             null,
-            {text: "Delete", icon: "trash", kind: "danger", command: `holdfast team delete ${team.name} --heir NAME`,
+            {text: "Delete", icon: "trash", kind: "danger", command: `holdfast team delete ${team.name} --transfer-to NAME`,
                 run: () => this.#run(actions.remove(team, this.#users.map(({username}) => username)))},
         ];
     }

@@ -117,7 +117,7 @@ export class UsersView {
                             + "Their files are kept."})),
             isOther && null,
             isOther && {text: "Delete", icon: "trash", kind: "danger",
-                command: `holdfast user remove ${username} --heir NAME`,
+                command: `holdfast user remove ${username} --transfer-to NAME`,
                 run: () => this.#run(actions.remove(user, others))},
         ].filter(entry => entry !== false);
     }
