@@ -23,21 +23,18 @@ enum AuditCommand {
             """,
         parser: ClientCommand.parser(
             flags: ["json"], values: ["last"], operands: 0...1, operandName: "DRIVE"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let drive = options.operands.first
             if let drive, drive.containsByte("/") || drive.contains(":") {
-                throw .usage(
+                throw CommandError.usage(
                     "invalid drive name '\(drive)': the audit log covers a whole drive, not a "
                         + "path")
             }
-            let last: Int?
-            do throws(SettingsError) {
-                last = try SettingSources(options: options).number("last", in: 1...Int.max)
-            } catch { throw .settings(error) }
+            let last = try SettingSources(options: options).number("last", in: 1...Int.max)
             let drives = try await ClientCommand.drives(options, environment, for: "audit")
             var left = last ?? .max
             var isWritten = true
-            do throws(FileClientError) {
+            do {
                 try await drives.audit(of: drive) { actions in
                     let shown = actions.prefix(left)
                     left -= shown.count
@@ -48,12 +45,14 @@ enum AuditCommand {
                     isWritten = Terminal.write(text, to: .output)
                     return isWritten && left > 0
                 }
-            } catch .refused(let refusal, let subject) where refusal.code == "no-such-file" {
+            } catch FileClientError.refused(let refusal, let subject)
+                where refusal.code == "no-such-file"
+            {
                 let refusal = EdgeRefusal(
                     status: refusal.status, code: "no-such-drive",
                     message: "This drive doesn't exist, or you don't have access to it")
-                throw .transfer(.refused(refusal, subject: subject))
-            } catch { throw .transfer(error) }
+                throw FileClientError.refused(refusal, subject: subject)
+            }
             return isWritten ? ExitStatus.success : ExitStatus.failure
         })
 

@@ -38,7 +38,7 @@ enum CacheCommand {
             flags: ["quiet"],
             values: Set(Self.options.flatMap(\.names)).subtracting(["quiet"]).sorted(),
             operands: 1...2, operandName: "status|purge|set|warm"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let verb = options.operands[0]
             try Self.check(options, for: verb)
             switch verb {
@@ -57,33 +57,37 @@ enum CacheCommand {
         ("warm", ["node", "quiet"] + ClientSettings.optionNames),
     ]
 
-    private static func check(_ parsed: ParsedOptions, for verb: String) throws(CommandError) {
+    private static func check(_ parsed: ParsedOptions, for verb: String) throws {
         guard let own = self.options.first(where: { $0.verb == verb }) else {
-            throw .unknownCommand(verb, of: "cache", self.options.map(\.verb))
+            throw CommandError.unknownCommand(verb, of: "cache", self.options.map(\.verb))
         }
         for other in self.options {
             for name in other.names where parsed.isGiven(name) && !own.names.contains(name) {
-                throw .option(name, requires: other.verb)
+                throw CommandError.option(name, requires: other.verb)
             }
         }
     }
 
     private static func status(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         let client = StatusClient(environment, loop: environment.loops[0])
         let results = await client.views(at: try await self.addresses(options, environment))
         let table = CacheTable(results.compactMap { try? $0.get() })
-        guard !table.isEmpty else { throw .failed("no edge or cache node is responding") }
+        guard !table.isEmpty else {
+            throw CommandError.failed("no edge or cache node is responding")
+        }
         for line in table.lines { OutputLine.write(line) }
         return ExitStatus.success
     }
 
     private static func purge(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         // HOLDFAST_ADMIN lists all edges, whose caches shouldn't be emptied by accident.
-        guard options.isGiven("admin") else { throw .usage("cache purge requires --admin") }
+        guard options.isGiven("admin") else {
+            throw CommandError.usage("cache purge requires --admin")
+        }
         let client = StatusClient(environment, loop: environment.loops[0])
         var status = ExitStatus.success
         for address in try await self.addresses(options, environment) {
@@ -105,36 +109,30 @@ enum CacheCommand {
 
     private static func addresses(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> [SocketAddress] {
+    ) async throws -> [SocketAddress] {
         guard options.operands.count == 1 else {
-            throw .usage("unexpected argument '\(options.operands[1])'")
+            throw CommandError.usage("unexpected argument '\(options.operands[1])'")
         }
         let files = environment.files
-        do throws(SettingsError) {
-            return try await environment.blocking(.disk) { () throws(SettingsError) in
-                try ClientSettings.adminAddresses(
-                    options, variables: ProgramEnvironment.variables, files: files)
-            }
-        } catch { throw .settings(error) }
+        return try await environment.blocking(.disk) {
+            try ClientSettings.adminAddresses(
+                options, variables: ProgramEnvironment.variables, files: files)
+        }
     }
 
     private static func set(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         guard let id = options.operands.dropFirst().first.flatMap({ UInt32($0) }), id > 0 else {
-            throw .usage("cache set requires a node ID")
+            throw CommandError.usage("cache set requires a node ID")
         }
         let (url, networks) = (try options.cacheURL(), try self.networks(options))
         let sources = SettingSources(options: options)
-        let seconds: Int64?
-        let forwarding: Bool?
-        do throws(SettingsError) {
-            seconds = try sources.seconds("max-staleness", in: CacheSite.stalenessSeconds)
-            forwarding = try sources.isOn("forwarding")
-        } catch { throw .settings(error) }
+        let seconds = try sources.seconds("max-staleness", in: CacheSite.stalenessSeconds)
+        let forwarding = try sources.isOn("forwarding")
         let directory = try options.clusterDirectory()
         try await ClusterOperator.run(clusterDirectory: directory, in: environment) {
-            cluster, _ throws(OperatorError) in
+            cluster, _ in
             let site = try await cluster.changeCacheSite(of: NodeID(id)) { site in
                 if let url { site.url = url.description }
                 if let networks { site.networks = networks }
@@ -146,13 +144,13 @@ enum CacheCommand {
         return ExitStatus.success
     }
 
-    private static func networks(_ options: ParsedOptions) throws(CommandError) -> [IPNetwork]? {
+    private static func networks(_ options: ParsedOptions) throws -> [IPNetwork]? {
         guard let text = options.value("networks") else { return nil }
         let items = text == "none" ? [] : SettingSources.list(text)
         let networks = items.compactMap { IPNetwork($0) }
         guard networks.count == items.count, networks.count <= CacheSite.maxNetworks else {
             let expected = "up to \(CacheSite.maxNetworks) networks such as 10.1.0.0/16, or none"
-            throw .settings(.malformed("--networks", value: text, expected: expected))
+            throw SettingsError.malformed("--networks", value: text, expected: expected)
         }
         return networks
     }
@@ -160,10 +158,10 @@ enum CacheCommand {
 
 extension ParsedOptions {
     /// Returns the value of `--url`, if it is given.
-    func cacheURL() throws(CommandError) -> PublicURL? {
+    func cacheURL() throws -> PublicURL? {
         guard let text = self.value("url") else { return nil }
         guard let url = PublicURL(text) else {
-            throw .settings(.malformed("--url", value: text, expected: "https://HOST[:PORT]"))
+            throw SettingsError.malformed("--url", value: text, expected: "https://HOST[:PORT]")
         }
         return url
     }

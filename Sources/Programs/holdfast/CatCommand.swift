@@ -20,16 +20,16 @@ enum CatCommand {
             """,
         parser: ClientCommand.parser(
             values: ["version"], operands: 1...Int.max, operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
             let paths = try await ClientCommand.paths(options.operands, client)
             // The ID of a shared file is a complete path, although it looks like a bucket.
             if let bucket = paths.first(where: { $0.isBucket && $0.home != .sharedDrive }) {
-                throw .usage("\(bucket) is a drive or bucket; expected a file")
+                throw CommandError.usage("\(bucket) is a drive or bucket; expected a file")
             }
             let version = options.value("version")
             guard version == nil || paths.count == 1 else {
-                throw .usage("option '--version' requires a single object")
+                throw CommandError.usage("option '--version' requires a single object")
             }
             if let version, paths[0].home != .bucket {
                 throw CommandError.failed(
@@ -37,17 +37,13 @@ enum CatCommand {
                         + "version first, which keeps the current one: holdfast versions restore "
                         + "\(paths[0]) --version \(version)")
             }
-            do throws(FileClientError) {
-                for path in paths {
-                    let isTaken = try await client.objects.stream(path, version: version) { bytes in
-                        // A slow pipe must not block the event loop.
-                        await environment.blocking(.disk) { Terminal.write(bytes, to: .output) }
-                    }
-                    guard isTaken else { return ExitStatus.failure }
+            for path in paths {
+                let isTaken = try await client.objects.stream(path, version: version) { bytes in
+                    // A slow pipe must not block the event loop.
+                    await environment.blocking(.disk) { Terminal.write(bytes, to: .output) }
                 }
-                return ExitStatus.success
-            } catch {
-                throw CommandError.transfer(error)
+                guard isTaken else { return ExitStatus.failure }
             }
+            return ExitStatus.success
         })
 }

@@ -28,14 +28,14 @@ enum ClientCommand {
     }
 
     /// Builds the filter from `--include` and `--exclude`, in command-line order.
-    static func filter(_ options: ParsedOptions) throws(CommandError) -> PathFilter {
+    static func filter(_ options: ParsedOptions) throws -> PathFilter {
         var rules: [PathFilter.Rule] = []
         for (name, value) in options.repeated {
             do throws(PathPattern.Failure) {
                 rules.append(
                     PathFilter.Rule(try PathPattern(value), includes: name == "include"))
             } catch {
-                throw .usage("--\(name): \(error) (see holdfast help patterns)")
+                throw CommandError.usage("--\(name): \(error) (see holdfast help patterns)")
             }
         }
         return PathFilter(rules)
@@ -58,15 +58,10 @@ enum ClientCommand {
         _ options: ParsedOptions, _ environment: RealEnvironment, loop: (any EventLoop)? = nil,
         variables: [String: String] = ProgramEnvironment.variables,
         adjust: (inout FileClientOptions) -> Void = { _ in }
-    ) async throws(CommandError) -> FileClient {
-        let settings: ClientSettings
-        do throws(SettingsError) {
-            let files = environment.files
-            settings = try await environment.blocking(.disk) { () throws(SettingsError) in
-                try ClientSettings(options, variables: variables, files: files)
-            }
-        } catch {
-            throw .settings(error)
+    ) async throws -> FileClient {
+        let files = environment.files
+        let settings = try await environment.blocking(.disk) {
+            try ClientSettings(options, variables: variables, files: files)
         }
         var wanted = settings.options
         if !options.isGiven("quiet") { RetryNotice(environment).attach(to: &wanted) }
@@ -80,7 +75,7 @@ enum ClientCommand {
     /// Returns the drive client of the signed-in user, or throws a usage error without a session.
     static func drives(
         _ options: ParsedOptions, _ environment: RealEnvironment, for command: String
-    ) async throws(CommandError) -> DriveClient {
+    ) async throws -> DriveClient {
         try await Self.signedIn(options, environment, for: command).drives
     }
 
@@ -89,25 +84,19 @@ enum ClientCommand {
         _ options: ParsedOptions, _ environment: RealEnvironment, for command: String,
         loop: (any EventLoop)? = nil, variables: [String: String] = ProgramEnvironment.variables,
         adjust: (inout FileClientOptions) -> Void = { _ in }
-    ) async throws(CommandError) -> (client: FileClient, drives: DriveClient) {
+    ) async throws -> (client: FileClient, drives: DriveClient) {
         let client: FileClient
-        do throws(CommandError) {
+        do {
             client = try await Self.client(
                 options, environment, loop: loop, variables: variables, adjust: adjust)
-        } catch .settings(.missing) {
-            throw .usage("\(command) requires a session; run holdfast login URL --username NAME")
+        } catch SettingsError.missing {
+            throw CommandError.usage(
+                "\(command) requires a session; run holdfast login URL --username NAME")
         }
         if let drives = client.drives { return (client, drives) }
-        throw .usage(
+        throw CommandError.usage(
             "\(command) requires a session, but the access key \(client.accessKey ?? "") takes "
                 + "precedence; unset HOLDFAST_KEY")
-    }
-
-    /// Runs requests, and reports their failure as the command's.
-    static func request<Value>(
-        _ work: () async throws(FileClientError) -> Value
-    ) async throws(CommandError) -> Value {
-        do throws(FileClientError) { return try await work() } catch { throw .transfer(error) }
     }
 
     /// Runs `work` for each operand. As in coreutils, a failure is reported and the others
@@ -144,7 +133,7 @@ enum ClientCommand {
 
     private static func security(
         _ options: FileClientOptions, _ settings: ClientSettings
-    ) throws(CommandError) -> (any ChannelSecurity)? {
+    ) throws -> (any ChannelSecurity)? {
         guard let edge = options.edges.first(where: \.isSecure) else { return nil }
         return try Self.security(edge, authorities: settings.authorities)
     }
@@ -152,22 +141,22 @@ enum ClientCommand {
     /// - Parameter authorities: The trusted CA certificates in PEM, or `nil` for the system's.
     static func security(
         _ edge: EdgeAddress, authorities: String?
-    ) throws(CommandError) -> (any ChannelSecurity)? {
+    ) throws -> (any ChannelSecurity)? {
         guard edge.isSecure else { return nil }
         do throws(CertificateError) {
             return try TLSChannelSecurity.https(
                 trust: authorities.map { .authorities($0) } ?? .system)
         } catch {
-            throw .failed("HOLDFAST_CA: \(error)")
+            throw CommandError.failed("HOLDFAST_CA: \(error)")
         }
     }
 
-    static func path(_ text: String) throws(CommandError) -> RemotePath {
+    static func path(_ text: String) throws -> RemotePath {
         if let path = RemotePath(text) { return path }
         if text.hasBytePrefix("s3://") {
-            throw .usage("invalid path '\(text)': omit the s3:// prefix")
+            throw CommandError.usage("invalid path '\(text)': omit the s3:// prefix")
         }
-        throw .usage(
+        throw CommandError.usage(
             "invalid path '\(text)': expected BUCKET or BUCKET/KEY, where BUCKET has 3 to 63 "
                 + "characters from a-z, 0-9, . and -, and KEY has at most "
                 + "\(RemotePath.keyLimitBytes) bytes")
@@ -177,19 +166,17 @@ enum ClientCommand {
     /// `PathResolver`.
     static func paths(
         _ texts: some Sequence<String>, _ client: FileClient
-    ) async throws(CommandError) -> [RemotePath] {
+    ) async throws -> [RemotePath] {
         var paths: [RemotePath] = []
         if let drives = client.drives {
-            do throws(FileClientError) {
-                var resolver = try await PathResolver(drives)
-                for text in texts { paths.append(try await resolver.resolve(text)) }
-            } catch { throw .transfer(error) }
+            var resolver = try await PathResolver(drives)
+            for text in texts { paths.append(try await resolver.resolve(text)) }
             return paths
         }
         for text in texts {
             let path = try Self.path(text)
             guard path.home != .sharedDrive else {
-                throw .usage(
+                throw CommandError.usage(
                     "\(text) is a shared path, which requires a session; run holdfast login and "
                         + "unset HOLDFAST_KEY")
             }
@@ -198,34 +185,30 @@ enum ClientCommand {
         return paths
     }
 
-    static func path(
-        _ text: String, _ client: FileClient
-    ) async throws(CommandError) -> RemotePath {
+    static func path(_ text: String, _ client: FileClient) async throws -> RemotePath {
         try await Self.paths([text], client)[0]
     }
 
     /// Returns the first line of the file that an option names, or `nil` if the option is absent.
     static func firstLine(
         ofFile option: String, _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> String? {
+    ) async throws -> String? {
         guard let path = options.value(option) else { return nil }
         let text = try await Self.text(ofFile: path, environment)
         guard let line = text.split(whereSeparator: \.isNewline).first else {
-            throw .failed("\(path): the first line is empty")
+            throw CommandError.failed("\(path): the first line is empty")
         }
         return String(line)
     }
 
-    static func text(
-        ofFile path: String, _ environment: RealEnvironment
-    ) async throws(CommandError) -> String {
+    static func text(ofFile path: String, _ environment: RealEnvironment) async throws -> String {
         let files = environment.files
         do throws(FileError) {
             let bytes = try await environment.blocking(.disk) { () throws(FileError) in
                 try files.contents(of: path)
             }
             return String(decoding: bytes, as: UTF8.self)
-        } catch { throw .transfer(.file(error)) }
+        } catch { throw FileClientError.file(error) }
     }
 
     /// Runs `cleanUp` and exits on SIGINT or SIGTERM. The caller closes the returned stream once
@@ -235,12 +218,12 @@ enum ClientCommand {
     static func exitOnSignal(
         _ environment: RealEnvironment, result: @escaping @Sendable () -> String,
         _ cleanUp: @escaping @Sendable () async -> Void
-    ) async throws(CommandError) -> SignalStream {
+    ) async throws -> SignalStream {
         let signals: SignalStream
         do throws(StreamError) {
             signals = try await environment.catchSignals([.interrupt, .terminate])
         } catch {
-            throw .failed("cannot install signal handlers: \(error)")
+            throw CommandError.failed("cannot install signal handlers: \(error)")
         }
         environment.loops[0].spawn {
             guard let signal = await signals.next() else { return }
@@ -263,8 +246,8 @@ enum ClientCommand {
     /// exits.
     static func runTransfer(
         _ client: FileClient, _ environment: RealEnvironment, _ display: ProgressDisplay,
-        _ work: () async throws(FileClientError) -> Void
-    ) async throws(CommandError) {
+        _ work: () async throws -> Void
+    ) async throws {
         let signals = try await Self.exitOnSignal(
             environment, result: { display.resumeHint ?? "completed transfers are kept" }
         ) {
@@ -277,7 +260,7 @@ enum ClientCommand {
             display.end()
             signals.close()
         }
-        do throws(FileClientError) { try await work() } catch { throw .transfer(error) }
+        try await work()
         display.warnIfNoFiles()
     }
 }

@@ -23,23 +23,21 @@ enum ClockCommand {
         verbs: ["advance", "accept"],
         parser: OptionParser(
             values: ["dir", "last"], operands: 1...1, operandName: "advance or accept"),
-        run: { options, environment async throws(CommandError) in
-            let seconds: Int64?
-            do throws(SettingsError) {
-                seconds = try SettingSources(options: options).seconds(
-                    "last", in: 1...3_153_600_000)
-            } catch { throw .settings(error) }
+        run: { options, environment in
+            let seconds = try SettingSources(options: options).seconds(
+                "last", in: 1...3_153_600_000)
             let command: AdjustClock
             switch (options.operands[0], seconds) {
             case ("advance", let seconds?): command = .advance(seconds: UInt32(seconds))
             case ("accept", nil): command = .accept
-            case ("advance", nil): throw .usage("missing option '--last'")
-            case ("accept", _): throw .usage("'--last' is only for 'clock advance'")
-            case (let verb, _): throw .unknownCommand(verb, of: "clock", ["advance", "accept"])
+            case ("advance", nil): throw CommandError.usage("missing option '--last'")
+            case ("accept", _): throw CommandError.usage("'--last' is only for 'clock advance'")
+            case (let verb, _):
+                throw CommandError.unknownCommand(verb, of: "clock", ["advance", "accept"])
             }
             let directory = try options.clusterDirectory()
             try await ClusterOperator.run(clusterDirectory: directory, in: environment) {
-                cluster, _ throws(OperatorError) in try await cluster.adjustClocks(command)
+                cluster, _ in try await cluster.adjustClocks(command)
             }
             OutputLine.write(command == .accept ? "accepted the date" : "advanced the age clock")
             return ExitStatus.success

@@ -19,13 +19,14 @@ enum ClusterCommand {
             """,
         verbs: ["mark-restored"],
         parser: OptionParser(values: ["dir"], operands: 1...1, operandName: "mark-restored"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             guard options.operands[0] == "mark-restored" else {
-                throw .unknownCommand(options.operands[0], of: "cluster", ["mark-restored"])
+                throw CommandError.unknownCommand(
+                    options.operands[0], of: "cluster", ["mark-restored"])
             }
             let directory = try options.clusterDirectory()
             try await ClusterOperator.run(clusterDirectory: directory, in: environment) {
-                cluster, _ throws(OperatorError) in
+                cluster, _ in
                 try await cluster.markDrivesRestored()
                 OutputLine.write("marked all drives as restored")
             }

@@ -16,9 +16,9 @@ enum CompletionCommand {
             """,
         verbs: CompletionScript.Shell.allCases.map(\.rawValue),
         parser: OptionParser(operands: 1...1, operandName: "bash|zsh|fish"),
-        run: { options, _ async throws(CommandError) in
+        run: { options, _ in
             guard let shell = CompletionScript.Shell(rawValue: options.operands[0]) else {
-                throw .usage(
+                throw CommandError.usage(
                     "unsupported shell '\(options.operands[0])'; expected bash, zsh or fish")
             }
             let help = CompletionScript.Command(

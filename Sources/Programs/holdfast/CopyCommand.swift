@@ -26,7 +26,7 @@ enum CopyCommand {
         parser: ClientCommand.parser(
             flags: ["quiet", "recursive"], shortFlags: ClientCommand.recursiveFlags,
             lists: ClientCommand.filterOptions, operands: 2...Int.max, operandName: "SRC… DST"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             try await CopyCommand.run(options, environment, verb: "copied", removing: false)
         })
 
@@ -52,13 +52,13 @@ enum CopyCommand {
         parser: ClientCommand.parser(
             flags: ["quiet"], lists: ClientCommand.filterOptions, operands: 2...Int.max,
             operandName: "SRC… DST"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             try await CopyCommand.run(options, environment, verb: "moved", removing: true)
         })
 
     static func run(
         _ options: ParsedOptions, _ environment: RealEnvironment, verb: String, removing: Bool
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         let client = try await ClientCommand.client(options, environment)
         let filter = try ClientCommand.filter(options)
         let paths = try await ClientCommand.paths(options.operands, client)
@@ -66,27 +66,25 @@ enum CopyCommand {
         var plans: [CopyPlan] = []
         var status = ExitStatus.success
         if let drives = client.drives, paths.allSatisfy({ $0.home != .bucket }) {
-            status = try await ClientCommand.request { () async throws(FileClientError) in
-                let copy = try await DriveCopy(
-                    drives, to: destination, sourceCount: sources.count, removing: removing,
-                    isFiltered: !filter.choosesAll)
-                return try await ClientCommand.forEach(zip(options.operands, sources)) {
-                    source async throws(FileClientError) in
-                    let item = try await DriveItem(source.1, typedAs: source.0, drives)
-                    if let plan = try await copy.run(item) { plans.append(plan) }
-                }
+            let copy = try await DriveCopy(
+                drives, to: destination, sourceCount: sources.count, removing: removing,
+                isFiltered: !filter.choosesAll)
+            status = try await ClientCommand.forEach(zip(options.operands, sources)) {
+                source async throws(FileClientError) in
+                let item = try await DriveItem(source.1, typedAs: source.0, drives)
+                if let plan = try await copy.run(item) { plans.append(plan) }
             }
             guard !plans.isEmpty else { return status }
         } else {
             guard sources.count == 1 || destination.isBucket || destination.isFolder else {
-                throw .usage("\(destination) must end in / when there is more than one SRC")
+                throw CommandError.usage(
+                    "\(destination) must end in / when there is more than one SRC")
             }
             plans = sources.map { CopyPlan(from: $0, to: destination) }
         }
         let progress = TransferProgress(searches: plans.count)
         let display = ProgressDisplay(verb, progress, isQuiet: options.flag("quiet"), environment)
         try await ClientCommand.runTransfer(client, environment, display) {
-            () async throws(FileClientError) in
             for plan in plans {
                 try await client.copy(
                     plan, removing: removing, filter: filter, progress: progress,

@@ -21,38 +21,29 @@ enum DiskUsageCommand {
         parser: ClientCommand.parser(
             flags: ["bytes", "json"], values: ["depth"], operands: 0...1,
             operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
             let texts = options.operands.isEmpty && client.drives != nil ? ["."] : options.operands
             let path = try await ClientCommand.paths(texts, client).first
-            let depth: Int
-            do throws(SettingsError) {
-                depth =
-                    try SettingSources(options: options).number("depth", in: 0...64)
-                    ?? (path == nil ? 0 : 1)
-            } catch {
-                throw .settings(error)
-            }
+            let depth =
+                try SettingSources(options: options).number("depth", in: 0...64)
+                ?? (path == nil ? 0 : 1)
             let text = UsageText(isJSON: options.flag("json"), inBytes: options.flag("bytes"))
-            do throws(FileClientError) {
-                var isWritten = true
-                let paths: [RemotePath] =
-                    if let path {
-                        [path]
-                    } else {
-                        try await client.objects.buckets().map { RemotePath(bucket: $0.name) }
-                    }
-                for path in paths {
-                    try await client.objects.usage(of: path, depth: depth) { usage in
-                        isWritten = Terminal.write(text.line(usage), to: .output)
-                        return isWritten
-                    }
-                    guard isWritten else { return ExitStatus.failure }
+            var isWritten = true
+            let paths: [RemotePath] =
+                if let path {
+                    [path]
+                } else {
+                    try await client.objects.buckets().map { RemotePath(bucket: $0.name) }
                 }
-                return ExitStatus.success
-            } catch {
-                throw CommandError.transfer(error)
+            for path in paths {
+                try await client.objects.usage(of: path, depth: depth) { usage in
+                    isWritten = Terminal.write(text.line(usage), to: .output)
+                    return isWritten
+                }
+                guard isWritten else { return ExitStatus.failure }
             }
+            return ExitStatus.success
         })
 }
 

@@ -24,15 +24,15 @@ struct DriveLinkCommand {
     private let path: String
     private let action: Action
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         var words = options.operands[...]
         if words.first == "create", words.count > 1 { words.removeFirst() }
         guard words.count == 1, let path = words.first else {
-            throw .usage("unexpected argument '\(options.operands.last ?? "")'")
+            throw CommandError.usage("unexpected argument '\(options.operands.last ?? "")'")
         }
         for name in LinkOptions.names
         where options.isGiven(name) && !["list", "expires"].contains(name) {
-            throw .usage(
+            throw CommandError.usage(
                 "option '--\(name)' is only for links to buckets, which require an access key")
         }
         self.path = path
@@ -57,49 +57,45 @@ struct DriveLinkCommand {
             }
         for name in ["list", "copy", "revoke", "change", "json", "all"] + Self.termOptions
         where options.isGiven(name) && !allowed.contains(name) {
-            throw .usage("option '--\(name)' cannot be used with this form of link")
+            throw CommandError.usage("option '--\(name)' cannot be used with this form of link")
         }
     }
 
     func run(
         _ drives: DriveClient, _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         let terms = try await Self.terms(options, environment)
-        let found: DriveFile?
-        do throws(FileClientError) {
-            found = try await drives.find(try await drives.resolve(self.path).description)
-        } catch { throw .transfer(error) }
+        let found = try await drives.find(try await drives.resolve(self.path).description)
         guard let file = found else {
-            throw .usage(
+            throw CommandError.usage(
                 "\(self.path) is not in a drive that you can access; links to buckets require an "
                     + "access key (HOLDFAST_KEY)")
         }
         guard file.isFolder || !terms.collectsFiles else {
-            throw .usage("option '--upload' requires a folder, but \(file.path) is a file")
+            throw CommandError.usage(
+                "option '--upload' requires a folder, but \(file.path) is a file")
         }
-        do throws(FileClientError) {
-            switch self.action {
-            case .create: return Self.write(try await drives.link(to: file, terms) + "\n")
-            case .list:
-                let links = try await drives.links(to: file)
-                return Self.write(options.flag("json") ? Self.json(links) : Self.text(links))
-            case .copy(let id):
-                guard let url = try await drives.url(ofLink: id, to: file) else {
-                    return Self.notFound(id, file)
-                }
-                return Self.write(url + "\n")
-            case .change(let id):
-                guard try await drives.change(link: id, to: file, terms) else {
-                    return Self.notFound(id, file)
-                }
-                return Self.write("link updated; the URL is unchanged\n")
-            case .revoke(let id):
-                guard try await drives.revoke(link: id, to: file) else {
-                    return Self.notFound(id, file)
-                }
-                return Self.write("link revoked\n")
+        switch self.action {
+        case .create: return Self.write(try await drives.link(to: file, terms) + "\n")
+        case .list:
+            let links = try await drives.links(to: file)
+            return Self.write(options.flag("json") ? Self.json(links) : Self.text(links))
+        case .copy(let id):
+            guard let url = try await drives.url(ofLink: id, to: file) else {
+                return Self.notFound(id, file)
             }
-        } catch { throw .transfer(error) }
+            return Self.write(url + "\n")
+        case .change(let id):
+            guard try await drives.change(link: id, to: file, terms) else {
+                return Self.notFound(id, file)
+            }
+            return Self.write("link updated; the URL is unchanged\n")
+        case .revoke(let id):
+            guard try await drives.revoke(link: id, to: file) else {
+                return Self.notFound(id, file)
+            }
+            return Self.write("link revoked\n")
+        }
     }
 
     private static func notFound(_ id: String, _ file: DriveFile) -> Int32 {
@@ -110,22 +106,20 @@ struct DriveLinkCommand {
 
     private static func terms(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> SharedLinkOptions {
+    ) async throws -> SharedLinkOptions {
         var terms = SharedLinkOptions()
-        do throws(SettingsError) {
-            let sources = SettingSources(options: options)
-            terms.expiresInSeconds = try sources.seconds(
-                "expires", in: SharedLinkOptions.expiresRange)
-            terms.maxDownloads = try sources.number(
-                "downloads", in: SharedLinkOptions.downloadsRange)
-        } catch { throw .settings(error) }
+        let sources = SettingSources(options: options)
+        terms.expiresInSeconds = try sources.seconds(
+            "expires", in: SharedLinkOptions.expiresRange)
+        terms.maxDownloads = try sources.number(
+            "downloads", in: SharedLinkOptions.downloadsRange)
         terms.password = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
         terms.label = options.value("label")
         terms.title = options.value("title")
         terms.collectsFiles = options.flag("upload")
         guard !terms.collectsFiles || terms.maxDownloads == nil else {
-            throw .usage("options '--upload' and '--downloads' cannot be used together")
+            throw CommandError.usage("options '--upload' and '--downloads' cannot be used together")
         }
         return terms
     }

@@ -42,33 +42,31 @@ enum ExportCommand {
 
     private static func run(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> Int32 {
-        guard let directory = options.value("to") else { throw .usage("missing option '--to'") }
+    ) async throws -> Int32 {
+        guard let directory = options.value("to") else {
+            throw CommandError.usage("missing option '--to'")
+        }
         guard options.operands.isEmpty == options.isGiven("from") else {
-            throw .usage("expected either data directories or '--from'")
+            throw CommandError.usage("expected either data directories or '--from'")
         }
         if options.isGiven("backup"), !options.isGiven("from") {
-            throw .option("backup", requires: "--from")
+            throw CommandError.option("backup", requires: "--from")
         }
         let origin = try await Self.origin(options, environment)
         ProgramEnvironment.keepNewFilesPrivate()
         let display = ExportDisplay(environment)
-        do throws(ExportError) {
-            try await origin.export(
-                to: directory, only: options.repeated.map(\.value), in: environment,
-                stores: RocksStoreFactory(), report: { display.show($0) })
-        } catch { throw .failed("\(error)") }
+        try await origin.export(
+            to: directory, only: options.repeated.map(\.value), in: environment,
+            stores: RocksStoreFactory(), report: { display.show($0) })
         return display.end()
     }
 
     private static func origin(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> ExportOrigin {
+    ) async throws -> ExportOrigin {
         if options.isGiven("from") {
             let repository = try await BackupOptions.repository(options, environment)
-            return try await BackupOptions.mappingErrors { () async throws(BackupError) in
-                .backup(try await repository.reader(of: options.value("backup")))
-            }
+            return .backup(try await repository.reader(of: options.value("backup")))
         }
         let keys = try await BackupOptions.masterKeys(options, environment)
         let stores = RocksStoreFactory()

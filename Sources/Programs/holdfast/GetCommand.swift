@@ -32,7 +32,7 @@ enum GetCommand {
             flags: ["quiet", "recursive", "sync", "skip-same", "skip-unchanged", "verify"],
             shortFlags: ClientCommand.recursiveFlags, lists: ClientCommand.filterOptions,
             operands: 1...Int.max, operandName: "SRC"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
             var sources = options.operands
             let destination = sources.count > 1 ? sources.removeLast() : "."
@@ -42,9 +42,9 @@ enum GetCommand {
             ClientCommand.readChecks(options, into: &wanted)
             wanted.keepsTimes = options.flag("skip-unchanged")
             wanted.syncs = options.flag("sync")
-            guard !destination.isEmpty else { throw .usage("DST must not be empty") }
+            guard !destination.isEmpty else { throw CommandError.usage("DST must not be empty") }
             guard destination != "-" else {
-                throw .usage(
+                throw CommandError.usage(
                     "cannot download to '-'; use holdfast cat for standard output, or ./- for a "
                         + "file of that name")
             }
@@ -53,7 +53,6 @@ enum GetCommand {
                 "downloaded", progress, isQuiet: options.flag("quiet"), environment)
             var status = ExitStatus.success
             try await ClientCommand.runTransfer(client, environment, display) {
-                () async throws(FileClientError) in
                 let kind = try await ClientCommand.kind(ofLocal: destination, environment)
                 let target = try CopyTarget(destination, kind, sourceCount: paths.count)
                 status = try await ClientCommand.forEach(zip(sources, paths)) {

@@ -43,9 +43,10 @@ enum Holdfast {
         }
         ResourceLimits.keepLargeBuffers()
         RealEnvironment.run(loopCount: command.loopCount(options)) { environment in
-            do throws(CommandError) {
+            do {
                 return try await command.run(options, environment)
             } catch {
+                let error = CommandError(error)
                 ErrorLine.write(error.description)
                 return error.exitStatus
             }

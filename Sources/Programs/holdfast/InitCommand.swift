@@ -39,7 +39,7 @@ struct InitCommand {
         parser: OptionParser(
             flags: ["plain-http", "expose-admin"],
             values: ["dir", "nodes", "data-groups", "base-port", "host", "zones"]),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             try await InitCommand(options).run(in: environment)
             return 0
         })
@@ -54,41 +54,41 @@ struct InitCommand {
     private let plans: [NewCluster.NodePlan]
     private let dataGroups: Int
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         let sources = SettingSources(options: options)
-        let directory: String
-        let (count, dataGroups, basePort): (Int?, Int?, Int?)
-        do throws(SettingsError) {
-            directory = try SettingSources(
-                options: options, variables: ProgramEnvironment.variables
-            )
-            .require("dir").value
-            count = try sources.number("nodes", in: Self.nodesRange)
-            dataGroups = try sources.number("data-groups", in: NewCluster.dataGroupsRange)
-            basePort = try sources.number("base-port", in: Self.basePortRange)
-        } catch { throw .settings(error) }
-        guard let count else { throw .usage("missing option '--nodes': expected 1, or 3 to 99") }
+        let directory = try SettingSources(
+            options: options, variables: ProgramEnvironment.variables
+        )
+        .require("dir").value
+        let count = try sources.number("nodes", in: Self.nodesRange)
+        let dataGroups = try sources.number("data-groups", in: NewCluster.dataGroupsRange)
+        let basePort = try sources.number("base-port", in: Self.basePortRange)
+        guard let count else {
+            throw CommandError.usage("missing option '--nodes': expected 1, or 3 to 99")
+        }
         guard count != 2 else {
-            throw .usage(
+            throw CommandError.usage(
                 "a cluster can't have two nodes: a quorum needs both, so it would fail twice as "
                     + "often as one node. Use 1, or 3 or more")
         }
         let hosts = SettingSources.list(options.value("host")?.lowercased() ?? Self.defaultHost)
         guard hosts.count == 1 || hosts.count == count else {
-            throw .usage(
+            throw CommandError.usage(
                 "--host has \(hosts.count) addresses for \(count) nodes; pass one per node, or "
                     + "one for all"
             )
         }
         for host in hosts where !AddressSettings.isHost(host) {
-            throw .usage("--host: '\(host)' is not a host name or IP address")
+            throw CommandError.usage("--host: '\(host)' is not a host name or IP address")
         }
         let zones = options.value("zones").map { SettingSources.list($0) }
         if let zones, zones.count != count {
-            throw .usage("--zones has \(zones.count) zones for \(count) nodes; pass one per node")
+            throw CommandError.usage(
+                "--zones has \(zones.count) zones for \(count) nodes; pass one per node")
         }
         for zone in zones ?? [] where zone.utf8.count > NewCluster.zoneLimitBytes {
-            throw .usage("--zones: \(zone) is longer than \(NewCluster.zoneLimitBytes) bytes")
+            throw CommandError.usage(
+                "--zones: \(zone) is longer than \(NewCluster.zoneLimitBytes) bytes")
         }
         self.directory = Self.absolute(directory)
         self.dataGroups = dataGroups ?? NewCluster.defaultDataGroups
@@ -100,24 +100,24 @@ struct InitCommand {
     }
 
     /// Creates the files. Never changes an existing file.
-    func run(in environment: any Environment) async throws(CommandError) {
+    func run(in environment: any Environment) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
         let files = environment.files
         let directory = self.directory
-        try await environment.blocking(.disk) { () throws(CommandError) in
+        try await environment.blocking(.disk) {
             try Self.checkIsNew(directory, files)
         }
         let passwords = PasswordHashing(environment)
         let password = passwords.generatePassword()
         guard let record = await passwords.record(of: password, from: nil) else {
-            throw .failed("not enough memory to hash the password")
+            throw CommandError.failed("not enough memory to hash the password")
         }
         let cluster: NewCluster
         do throws(NewCluster.Failure) {
             cluster = try NewCluster(
                 nodes: self.plans, dataGroups: self.dataGroups, now: environment.wallClock,
                 password: record, randomness: environment.randomBytes)
-        } catch { throw .failed("cannot create the cluster: \(error)") }
+        } catch { throw CommandError.failed("cannot create the cluster: \(error)") }
         do throws(FileError) {
             try await environment.blocking(.disk) { () throws(FileError) in
                 for identity in cluster.identities {
@@ -126,7 +126,7 @@ struct InitCommand {
                 }
                 try cluster.writeOperatorFiles(password: password, into: directory, files)
             }
-        } catch { throw .failed("\(error); remove \(directory) before trying again") }
+        } catch { throw CommandError.failed("\(error); remove \(directory) before trying again") }
         let count = self.plans.count
         Terminal.write(
             "created cluster \(cluster.cluster) with \(count) \(count == 1 ? "node" : "nodes") "
@@ -134,22 +134,17 @@ struct InitCommand {
                 + "is in \(directory)/admin-password\n", to: .output)
     }
 
-    private static func checkIsNew(
-        _ directory: String, _ files: any FileSystem
-    ) throws(CommandError) {
-        let (isCluster, isEmpty): (Bool, Bool)
-        do throws(FileError) {
-            isCluster = try files.status(directory + "/env") != nil
-            let exists = try files.status(directory) != nil
-            isEmpty = exists ? try files.list(directory).isEmpty : true
-        } catch { throw .failed("\(error)") }
+    private static func checkIsNew(_ directory: String, _ files: any FileSystem) throws {
+        let isCluster = try files.status(directory + "/env") != nil
+        let exists = try files.status(directory) != nil
+        let isEmpty = exists ? try files.list(directory).isEmpty : true
         guard !isCluster else {
-            throw .failed(
+            throw CommandError.failed(
                 "\(directory) already contains a cluster, whose keys would be overwritten; "
                     + "choose another --dir, or remove the cluster and its data first")
         }
         guard isEmpty else {
-            throw .failed(
+            throw CommandError.failed(
                 "\(directory) is not empty (an earlier init may have been interrupted); remove "
                     + "it or choose another --dir")
         }

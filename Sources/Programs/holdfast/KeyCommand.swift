@@ -39,17 +39,18 @@ struct KeyCommand {
             flags: KeyCommand.flags + MasterKeyCommand.flags,
             values: KeyCommand.values + MasterKeyCommand.values,
             lists: KeyCommand.lists, operands: 1...100, operandName: "list|create|revoke|…"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             if MasterKeyCommand.verbs.contains(options.operands[0]) {
                 for name in KeyCommand.flags + KeyCommand.values + KeyCommand.lists
                 where options.isGiven(name) {
-                    throw .usage("option '--\(name)' cannot be used with \(options.operands[0])")
+                    throw CommandError.usage(
+                        "option '--\(name)' cannot be used with \(options.operands[0])")
                 }
                 try await MasterKeyCommand(options).run(in: environment)
             } else {
                 for name in MasterKeyCommand.flags + MasterKeyCommand.values
                 where options.isGiven(name) {
-                    throw .option(name, requires: "drop-master")
+                    throw CommandError.option(name, requires: "drop-master")
                 }
                 try await KeyCommand(options).run(in: environment)
             }
@@ -114,74 +115,72 @@ struct KeyCommand {
     private let directory: String
     private let isJSON: Bool
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         let name = options.operands[0]
         guard Self.verbs.contains(name) else {
-            throw .unknownCommand(name, of: "key", Self.verbs + MasterKeyCommand.verbs)
+            throw CommandError.unknownCommand(name, of: "key", Self.verbs + MasterKeyCommand.verbs)
         }
         self.directory = try options.clusterDirectory()
         self.isJSON = options.flag("json")
         if self.isJSON, name != "list", name != "create" {
-            throw .option("json", requires: "list or create")
+            throw CommandError.option("json", requires: "list or create")
         }
         if name != "add-signer" {
             for option in ["owner", "id", "prefix", "sha256"] where options.isGiven(option) {
-                throw .option(option, requires: "add-signer")
+                throw CommandError.option(option, requires: "add-signer")
             }
         }
         self.verb = try Self.verb(name, options)
     }
 
-    private static func verb(
-        _ name: String, _ options: ParsedOptions
-    ) throws(CommandError) -> Verb {
+    private static func verb(_ name: String, _ options: ParsedOptions) throws -> Verb {
         let words = options.operands.dropFirst()
         let simple: [String: Verb] = [
             "list": .list, "rotate-links": .rotateLinks, "rotate-intermediate": .rotateIntermediate,
         ]
         if let verb = simple[name] {
-            guard words.isEmpty else { throw .usage("key \(name) takes no arguments") }
+            guard words.isEmpty else { throw CommandError.usage("key \(name) takes no arguments") }
             return verb
         }
         guard let word = words.first, words.count == 1 else {
             let wanted = ["create": "OWNER", "add-signer": "FILE"][name] ?? "ID"
-            throw .usage("key \(name) requires exactly one \(wanted)")
+            throw CommandError.usage("key \(name) requires exactly one \(wanted)")
         }
         switch name {
         case "create": return .create(try Self.owner(word))
         case "revoke": return .revoke(word)
         case "add-signer":
             guard let owner = options.value("owner") else {
-                throw .usage("missing option '--owner'")
+                throw CommandError.usage("missing option '--owner'")
             }
             let grant = LinkKeyGrant(
                 owner: try Self.owner(owner), prefixes: options.repeated.map(\.value),
                 onlySHA256: options.flag("sha256"))
             guard let grant else {
-                throw .usage(
+                throw CommandError.usage(
                     "invalid --prefix: expected a bucket or folder with a trailing slash, such "
                         + "as photos/2026/, at most \(CatalogLimits.linkKeyPrefixes) times")
             }
             return .addSigner(file: word, id: options.value("id"), grant)
         default:
             guard let id = AccessKeyID(word) else {
-                throw .usage("invalid access key ID '\(word)'")
+                throw CommandError.usage("invalid access key ID '\(word)'")
             }
             return .set(name == "disable" ? .disabled : .active, id)
         }
     }
 
-    private static func owner(_ text: String) throws(CommandError) -> OwnerID {
+    private static func owner(_ text: String) throws -> OwnerID {
         guard let owner = OwnerID(text) else {
-            throw .usage(
+            throw CommandError.usage(
                 "invalid owner name: expected 1 to 64 printable ASCII characters without spaces")
         }
         return owner
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandError) {
+    func run(in environment: RealEnvironment) async throws {
         try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
-            cluster, identity throws(OperatorError) in
+            cluster, identity in
             switch self.verb {
             case .list: self.report(try await cluster.keys())
             case .create(let owner):

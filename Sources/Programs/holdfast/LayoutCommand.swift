@@ -27,7 +27,7 @@ struct LayoutCommand {
         verbs: ["show", "plan", "apply"],
         parser: OptionParser(
             values: ["dir"], operands: 1...1, operandName: "show|plan|apply"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             try await LayoutCommand(options).run(in: environment)
             return 0
         })
@@ -44,17 +44,18 @@ struct LayoutCommand {
     private let verb: Verb
     private let directory: String
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         self.directory = try options.clusterDirectory()
         guard let verb = Verb(rawValue: options.operands[0]) else {
-            throw .unknownCommand(options.operands[0], of: "layout", Self.subcommand.verbs)
+            throw CommandError.unknownCommand(
+                options.operands[0], of: "layout", Self.subcommand.verbs)
         }
         self.verb = verb
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandError) {
+    func run(in environment: RealEnvironment) async throws {
         try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
-            cluster, _ throws(OperatorError) in
+            cluster, _ in
             if self.verb == .show { return Self.write(try await cluster.layout()) }
             guard let (next, lines) = try await cluster.plannedLayout() else {
                 return Self.write(["the layout is up to date"])
@@ -65,7 +66,8 @@ struct LayoutCommand {
                 Self.write([$0])
             }
             guard isDone else {
-                throw .refused("timed out; replication continues, see `holdfast layout show`")
+                throw CommandError.failed(
+                    "timed out; replication continues, see `holdfast layout show`")
             }
             Self.write(["all chunks are fully replicated"])
         }

@@ -35,7 +35,7 @@ enum LinkCommand {
             values: ["expires", "starts", "method", "network", "max-mib", "count", "bucket"]
                 + DriveLinkCommand.ownOptions,
             operands: 1...3, operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             switch options.operands[0] {
             case "show":
                 return try await LinkCommand.show(
@@ -49,35 +49,33 @@ enum LinkCommand {
 
     static func create(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         let client = try await ClientCommand.client(options, environment)
         if let drives = client.drives {
             return try await DriveLinkCommand(options).run(drives, options, environment)
         }
         for name in DriveLinkCommand.ownOptions + DriveLinkCommand.ownFlags
         where options.isGiven(name) {
-            throw .usage(
+            throw CommandError.usage(
                 "option '--\(name)' is only for links to drives; run holdfast login and unset "
                     + "HOLDFAST_KEY")
         }
         for name in ["all", "json"] where options.isGiven(name) {
-            throw .option(name, requires: name == "all" ? "revoke" : "show")
+            throw CommandError.option(name, requires: name == "all" ? "revoke" : "show")
         }
         let (wanted, count) = try LinkOptions.read(options)
-        do throws(FileClientError) {
-            let links =
-                if let count {
-                    try await client.links.create(wanted, count: count)
-                } else {
-                    [try await client.links.create(wanted)]
-                }
-            if count == nil, wanted.scope == .exact, wanted.methods == ["GET"] {
-                try await Self.checkTarget(of: links[0], wanted.path, client)
+        let links =
+            if let count {
+                try await client.links.create(wanted, count: count)
+            } else {
+                [try await client.links.create(wanted)]
             }
-            let isList = options.flag("list")
-            let lines = links.map { (isList ? $0.target : $0.url) + "\n" }
-            return Terminal.write(lines.joined(), to: .output) ? 0 : 1
-        } catch { throw .transfer(error) }
+        if count == nil, wanted.scope == .exact, wanted.methods == ["GET"] {
+            try await Self.checkTarget(of: links[0], wanted.path, client)
+        }
+        let isList = options.flag("list")
+        let lines = links.map { (isList ? $0.target : $0.url) + "\n" }
+        return Terminal.write(lines.joined(), to: .output) ? 0 : 1
     }
 
     /// Warns if a new link doesn't lead to an object.
@@ -101,53 +99,47 @@ enum LinkCommand {
     }
 
     /// Parses the URL operand of `show` or `revoke`.
-    static func url(_ options: ParsedOptions) throws(CommandError) -> GivenURL {
+    static func url(_ options: ParsedOptions) throws -> GivenURL {
         let verb = options.operands[0]
         guard options.operands.count == 2 else {
-            throw .usage("link \(verb) requires exactly one URL")
+            throw CommandError.usage("link \(verb) requires exactly one URL")
         }
         for name in LinkOptions.names + DriveLinkCommand.ownOptions
             + DriveLinkCommand.ownFlags
         where options.isGiven(name) {
-            throw .usage("option '--\(name)' cannot be used with \(verb)")
+            throw CommandError.usage("option '--\(name)' cannot be used with \(verb)")
         }
         let text = options.operands[1]
         if let signed = CloudFrontURL(text) { return .signed(signed) }
         do throws(LinkURL.Failure) { return .own(try LinkURL(text)) } catch {
-            guard text.contains("/s/") else { throw .usage("\(error)") }
-            throw .usage(
+            guard text.contains("/s/") else { throw CommandError.usage("\(error)") }
+            throw CommandError.usage(
                 "this is a link to a drive; use holdfast link PATH --list to find it, and "
                     + "--revoke ID to revoke it")
         }
     }
 
-    static func revoke(
-        _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) {
-        if options.isGiven("json") { throw .option("json", requires: "show") }
+    static func revoke(_ options: ParsedOptions, _ environment: RealEnvironment) async throws {
+        if options.isGiven("json") { throw CommandError.option("json", requires: "show") }
         guard options.flag("all") else {
             let url = try Self.url(options)
             let links = try await Self.ownedLinks(options, environment)
-            do throws(FileClientError) {
-                switch url {
-                case .own(let url): try await links.revoke(url)
-                case .signed(let url): try await links.revoke(url)
-                }
-            } catch { throw .transfer(error) }
+            switch url {
+            case .own(let url): try await links.revoke(url)
+            case .signed(let url): try await links.revoke(url)
+            }
             Terminal.write("link revoked; takes effect within a second\n", to: .output)
             return
         }
         guard options.operands.count == 2 else {
-            throw .usage("link revoke --all requires exactly one BUCKET")
+            throw CommandError.usage("link revoke --all requires exactly one BUCKET")
         }
         let path = try ClientCommand.path(options.operands[1])
         guard path.isBucket else {
-            throw .usage("\(path) is not a bucket; --all applies to a whole bucket")
+            throw CommandError.usage("\(path) is not a bucket; --all applies to a whole bucket")
         }
         let links = try await Self.ownedLinks(options, environment)
-        do throws(FileClientError) { try await links.revokeAll(into: path.bucket) } catch {
-            throw .transfer(error)
-        }
+        try await links.revokeAll(into: path.bucket)
         Terminal.write(
             "revoked all links to \(path.bucket); takes effect within a second. URLs from "
                 + "external signers stay valid until their key is revoked (holdfast help "
@@ -158,10 +150,10 @@ enum LinkCommand {
     /// Returns the client for revoking links to buckets, which requires an access key.
     private static func ownedLinks(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> LinkClient {
+    ) async throws -> LinkClient {
         let client = try await ClientCommand.client(options, environment)
         guard client.drives == nil else {
-            throw .usage(
+            throw CommandError.usage(
                 "revoking links to buckets requires an access key (HOLDFAST_KEY)")
         }
         return client.links
@@ -178,8 +170,8 @@ enum LinkCommand {
     /// Prints a link's terms. The exit status is 5 if the link isn't valid.
     static func show(
         _ url: GivenURL, _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> Int32 {
-        if options.isGiven("all") { throw .option("all", requires: "revoke") }
+    ) async throws -> Int32 {
+        if options.isGiven("all") { throw CommandError.option("all", requires: "revoke") }
         let now = environment.wallClock
         let client = try await ClientCommand.client(options, environment) {
             // The signature covers the host, so only the edge in the URL can verify it.
@@ -187,16 +179,14 @@ enum LinkCommand {
         }
         let details: LinkDetails
         let validity: LinkValidity
-        do throws(FileClientError) {
-            switch url {
-            case .own(let url):
-                details = LinkDetails(url, now: now)
-                validity = try await client.links.validity(of: url)
-            case .signed(let url):
-                details = LinkDetails(url)
-                validity = try await client.links.validity(of: url)
-            }
-        } catch { throw .transfer(error) }
+        switch url {
+        case .own(let url):
+            details = LinkDetails(url, now: now)
+            validity = try await client.links.validity(of: url)
+        case .signed(let url):
+            details = LinkDetails(url)
+            validity = try await client.links.validity(of: url)
+        }
         var reason: String?
         if case .refused(let text) = validity { reason = text }
         let shown = LinkReport(link: details, valid: reason == nil, reason: reason)
@@ -250,26 +240,22 @@ enum LinkOptions {
     ]
 
     /// Returns the link's terms, and the number of links if more than one was requested.
-    static func read(_ options: ParsedOptions) throws(CommandError) -> (LinkTerms, Int?) {
+    static func read(_ options: ParsedOptions) throws -> (LinkTerms, Int?) {
         let (path, count) = try Self.target(options)
         var wanted = LinkTerms(path, expiresInSeconds: Self.defaultExpirySeconds)
-        do throws(SettingsError) {
-            let sources = SettingSources(options: options)
-            if let seconds = try sources.seconds("expires", in: LinkTerms.expiresRange) {
-                wanted.expiresInSeconds = seconds
-            }
-            wanted.startsInSeconds =
-                try sources.seconds("starts", in: LinkTerms.expiresRange) ?? 0
-            if let bytes = try sources.size("max-mib", mebibytes: Self.bodyMebibytesRange) {
-                wanted.bodyLimitBytes = bytes
-            }
-        } catch {
-            throw .settings(error)
+        let sources = SettingSources(options: options)
+        if let seconds = try sources.seconds("expires", in: LinkTerms.expiresRange) {
+            wanted.expiresInSeconds = seconds
+        }
+        wanted.startsInSeconds =
+            try sources.seconds("starts", in: LinkTerms.expiresRange) ?? 0
+        if let bytes = try sources.size("max-mib", mebibytes: Self.bodyMebibytesRange) {
+            wanted.bodyLimitBytes = bytes
         }
         if let methods = options.value("method") {
             wanted.methods = SettingSources.list(methods).map { $0.uppercased() }
             for method in wanted.methods where !Self.methods.contains(method) {
-                throw .usage(
+                throw CommandError.usage(
                     "--method: \(method) is not one of \(Self.methods.joined(separator: ", "))")
             }
         }
@@ -277,39 +263,40 @@ enum LinkOptions {
         wanted.isForCurrentVersion = options.flag("current")
         if options.flag("prefix") { wanted.scope = .prefix }
         guard !wanted.path.key.isEmpty || wanted.scope == .prefix || count != nil else {
-            throw .usage("\(wanted.path) is a bucket; pass --prefix to link to all of it")
+            throw CommandError.usage(
+                "\(wanted.path) is a bucket; pass --prefix to link to all of it")
         }
         return (wanted, count)
     }
 
-    private static func target(
-        _ options: ParsedOptions
-    ) throws(CommandError) -> (RemotePath, Int?) {
+    private static func target(_ options: ParsedOptions) throws -> (RemotePath, Int?) {
         var words = options.operands[...]
         if words.first == "create", words.count > 1 { words.removeFirst() }
         guard options.flag("list") else {
             guard words.count == 1, let word = words.first else {
-                throw .usage("unexpected argument '\(options.operands.last ?? "")'")
+                throw CommandError.usage("unexpected argument '\(options.operands.last ?? "")'")
             }
-            guard !options.isGiven("bucket") else { throw .option("bucket", requires: "--list") }
-            let count = try options.value("count").map { text throws(CommandError) in
+            guard !options.isGiven("bucket") else {
+                throw CommandError.option("bucket", requires: "--list")
+            }
+            let count = try options.value("count").map { text in
                 try Self.count(text)
             }
             return (try ClientCommand.path(word), count)
         }
         guard words.count == 2, let prefix = words.first, let number = words.last else {
-            throw .usage("option '--list' requires PREFIX and COUNT")
+            throw CommandError.usage("option '--list' requires PREFIX and COUNT")
         }
         guard let bucket = options.value("bucket") else {
-            throw .usage("option '--list' requires --bucket")
+            throw CommandError.usage("option '--list' requires --bucket")
         }
         let path = try ClientCommand.path("\(bucket)/\(prefix)")
         return (path, try Self.count(number))
     }
 
-    private static func count(_ text: String) throws(CommandError) -> Int {
+    private static func count(_ text: String) throws -> Int {
         guard let count = Int(text), (1...LinkTerms.maxLinks).contains(count) else {
-            throw .usage(
+            throw CommandError.usage(
                 "invalid count '\(text)': expected an integer from 1 to \(LinkTerms.maxLinks)")
         }
         return count

@@ -28,7 +28,7 @@ enum ListCommand {
             flags: ["long", "human", "recursive", "all", "json"],
             shortFlags: ["l": "long", "h": "human", "R": "recursive", "a": "all"],
             operands: 0...Int.max, operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
             let list = ObjectList(
                 isJSON: options.flag("json"), isHuman: options.flag("human"),
@@ -37,21 +37,16 @@ enum ListCommand {
             let texts =
                 options.operands.isEmpty ? [client.drives == nil ? "/" : "."] : options.operands
             guard texts != ["/"] else {
-                let isWritten = try await ClientCommand.request {
-                    () async throws(FileClientError) in
-                    try await list.showRoot(client)
-                }
+                let isWritten = try await list.showRoot(client)
                 return isWritten ? ExitStatus.success : ExitStatus.failure
             }
             let paths = try await ClientCommand.paths(texts, client)
             var isWritten = true
-            let status = try await ClientCommand.request { () async throws(FileClientError) in
-                try await ClientCommand.forEach(zip(texts, paths)) {
-                    operand async throws(FileClientError) in
-                    guard isWritten else { return }
-                    isWritten = try await list.show(
-                        operand.1, typedAs: operand.0, hasHeading: texts.count > 1, client)
-                }
+            let status = try await ClientCommand.forEach(zip(texts, paths)) {
+                operand async throws(FileClientError) in
+                guard isWritten else { return }
+                isWritten = try await list.show(
+                    operand.1, typedAs: operand.0, hasHeading: texts.count > 1, client)
             }
             return isWritten ? status : ExitStatus.failure
         })

@@ -24,15 +24,12 @@ enum LocksCommand {
             """,
         parser: ClientCommand.parser(
             flags: ["json", "break"], operands: 1...1, operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             guard !options.flag("break") || !options.flag("json") else {
-                throw .usage("option '--json' cannot be used with '--break'")
+                throw CommandError.usage("option '--json' cannot be used with '--break'")
             }
             let drives = try await ClientCommand.drives(options, environment, for: "locks")
-            let text: String
-            do throws(FileClientError) {
-                text = try await LocksCommand.run(options, drives)
-            } catch { throw .transfer(error) }
+            let text = try await LocksCommand.run(options, drives)
             return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
         })
 

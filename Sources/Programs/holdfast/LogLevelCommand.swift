@@ -22,10 +22,11 @@ enum LogLevelCommand {
         verbs: LogLevel.allCases.map(\.name),
         parser: OptionParser(
             values: ["dir", "admin", "config"], operands: 0...1, operandName: "LEVEL"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let level = options.operands.first
             if let level, LogLevel(name: level) == nil {
-                throw .usage("unknown level '\(level)'; expected debug, info, warning or error")
+                throw CommandError.usage(
+                    "unknown level '\(level)'; expected debug, info, warning or error")
             }
             let client = StatusClient(environment, loop: environment.loops[0])
             var status = ExitStatus.success

@@ -35,14 +35,14 @@ enum LoginCommand {
         parser: OptionParser(
             values: ["username", "password-file", "code", "ca"], operands: 0...1,
             operandName: "URL"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let edges = try Self.edges(options)
             guard let username = options.value("username") else {
-                throw .usage("missing option '--username'")
+                throw CommandError.usage("missing option '--username'")
             }
             let variables = ProgramEnvironment.variables
             guard let file = ClientSettings.sessionFile(variables) else {
-                throw .failed("cannot save the session: HOME is not set")
+                throw CommandError.failed("cannot save the session: HOME is not set")
             }
             let password = try await Self.password(options, environment)
             let ca = SettingSources(options: options, variables: variables).find("ca")?.value
@@ -59,15 +59,13 @@ enum LoginCommand {
                     environment, loop: environment.loops[0], security: security)
             }
             let session: Session
-            do throws(FileClientError) {
-                let code = options.value("code")
-                do throws(FileClientError) { session = try await signIn(code: code) } catch {
-                    guard code == nil, SignIn.asksForCode(error),
-                        let typed = await Self.secret("code: ", environment)
-                    else { throw error }
-                    session = try await signIn(code: typed)
-                }
-            } catch { throw .transfer(error) }
+            let code = options.value("code")
+            do throws(FileClientError) { session = try await signIn(code: code) } catch {
+                guard code == nil, SignIn.asksForCode(error),
+                    let typed = await Self.secret("code: ", environment)
+                else { throw error }
+                session = try await signIn(code: typed)
+            }
             let list = edges.map(\.description).joined(separator: ",")
             var lines = [
                 "edges = \(list)", "user = \(session.username)", "token = \(session.token)",
@@ -95,20 +93,16 @@ enum LoginCommand {
 
             """,
         parser: ClientCommand.parser(operands: 0...0, operandName: ""),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let drives = try await ClientCommand.drives(options, environment, for: "logout")
             let files = environment.files
-            do throws(FileClientError) { try await drives.signOut() } catch {
-                throw .transfer(error)
-            }
+            try await drives.signOut()
             guard let file = ClientSettings.sessionFile(ProgramEnvironment.variables) else {
                 return ExitStatus.success
             }
-            do throws(FileError) {
-                try await environment.blocking(.disk) { () throws(FileError) in
-                    if try files.status(file) != nil { try files.remove(file) }
-                }
-            } catch { throw .failed("\(error)") }
+            try await environment.blocking(.disk) {
+                if try files.status(file) != nil { try files.remove(file) }
+            }
             if ClientSettings.stateDirectory(ProgramEnvironment.variables) != nil,
                 try await !SyncRegistry(environment).folders().isEmpty
             {
@@ -118,21 +112,21 @@ enum LoginCommand {
         })
 
     /// Returns the edges from the command line, or else from the environment.
-    private static func edges(_ options: ParsedOptions) throws(CommandError) -> [EdgeAddress] {
+    private static func edges(_ options: ParsedOptions) throws -> [EdgeAddress] {
         let variable = SettingSources.variable(for: "edges")
         guard let text = options.operands.first ?? ProgramEnvironment.variables[variable],
             !text.isEmpty
-        else { throw .usage("missing argument URL, and \(variable) is not set") }
+        else { throw CommandError.usage("missing argument URL, and \(variable) is not set") }
         var edges: [EdgeAddress] = []
         for item in SettingSources.list(text) {
             guard let edge = EdgeAddress(item) else {
-                throw .usage(
+                throw CommandError.usage(
                     "invalid edge URL '\(item)': expected https://host or http://host:port")
             }
             if !edges.contains(edge) { edges.append(edge) }
         }
         guard (1...FileClientOptions.maxEdges).contains(edges.count) else {
-            throw .usage("expected 1 to \(FileClientOptions.maxEdges) edges")
+            throw CommandError.usage("expected 1 to \(FileClientOptions.maxEdges) edges")
         }
         return edges
     }
@@ -145,12 +139,12 @@ enum LoginCommand {
 
     private static func password(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> String {
+    ) async throws -> String {
         let inFile = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
         if let inFile { return inFile }
         guard let typed = await Self.secret("password: ", environment) else {
-            throw .failed("no password was entered")
+            throw CommandError.failed("no password was entered")
         }
         return typed
     }
@@ -158,16 +152,14 @@ enum LoginCommand {
     /// Writes the session file, readable only by its owner.
     private static func write(
         _ lines: [String], to path: String, _ environment: RealEnvironment
-    ) async throws(CommandError) {
+    ) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
         let files = environment.files
         let text = lines.map { $0 + "\n" }.joined()
-        do throws(FileError) {
-            try await environment.blocking(.disk) { () throws(FileError) in
-                let folder = path.splitBytes(separator: "/").dropLast().map { "/" + $0 }.joined()
-                try files.makeDirectory(folder)
-                try files.replace(path, with: Array(text.utf8))
-            }
-        } catch { throw .failed("\(error)") }
+        try await environment.blocking(.disk) {
+            let folder = path.splitBytes(separator: "/").dropLast().map { "/" + $0 }.joined()
+            try files.makeDirectory(folder)
+            try files.replace(path, with: Array(text.utf8))
+        }
     }
 }

@@ -21,23 +21,21 @@ enum MakeFolderCommand {
         parser: ClientCommand.parser(
             flags: ["parents", "bucket"], shortFlags: ["p": "parents"], operands: 1...Int.max,
             operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
             var paths: [RemotePath] = []
             if options.flag("bucket") {
                 for name in options.operands {
                     guard let path = RemotePath(name), path.isBucket, path.home == .bucket else {
-                        throw .usage("invalid bucket name '\(name)'")
+                        throw CommandError.usage("invalid bucket name '\(name)'")
                     }
                     paths.append(path)
                 }
             } else {
                 paths = try await ClientCommand.paths(options.operands, client)
             }
-            return try await ClientCommand.request { () async throws(FileClientError) in
-                try await ClientCommand.forEach(paths) { path async throws(FileClientError) in
-                    try await Self.create(path, withParents: options.flag("parents"), client)
-                }
+            return try await ClientCommand.forEach(paths) { path async throws(FileClientError) in
+                try await Self.create(path, withParents: options.flag("parents"), client)
             }
         })
 

@@ -45,12 +45,12 @@ struct MasterKeyCommand {
     private let key: MasterKeyID?
     private let options: ParsedOptions
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         guard let verb = Verb(rawValue: options.operands[0]) else {
-            throw .unknownCommand(options.operands[0], of: "key", Self.verbs)
+            throw CommandError.unknownCommand(options.operands[0], of: "key", Self.verbs)
         }
         guard options.operands.count > 1 else {
-            throw .usage("key \(verb.rawValue): missing argument IDENTITY")
+            throw CommandError.usage("key \(verb.rawValue): missing argument IDENTITY")
         }
         self.verb = verb
         self.directories = Array(options.operands.dropFirst())
@@ -60,14 +60,14 @@ struct MasterKeyCommand {
         switch verb {
         case .dropMaster:
             guard self.key != nil else {
-                throw .usage("drop-master requires --key with 32 hexadecimal digits")
+                throw CommandError.usage("drop-master requires --key with 32 hexadecimal digits")
             }
         case .list, .rotateMaster:
-            guard text == nil else { throw .option("key", requires: "drop-master") }
+            guard text == nil else { throw CommandError.option("key", requires: "drop-master") }
         }
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandError) {
+    func run(in environment: RealEnvironment) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
         switch self.verb {
         case .list:
@@ -104,48 +104,45 @@ struct MasterKeyCommand {
         _ work:
             @escaping @Sendable (inout MasterKeyFiles, any FileSystem) throws(MasterKeyFilesError)
             -> Value
-    ) async throws(CommandError) -> Value {
+    ) async throws -> Value {
         let (directories, system) = (self.directories, environment.files)
-        do throws(MasterKeyFilesError) {
-            return try await environment.blocking(.disk) { () throws(MasterKeyFilesError) in
-                var files = try MasterKeyFiles(identityDirectories: directories, system)
-                let value = try work(&files, system)
-                do throws(FileError) {
-                    for path in files.paths where self.verb != .list {
-                        try ProgramEnvironment.giveToDirectoryOwner(path)
-                    }
-                } catch { throw .file("\(error)") }
-                return value
-            }
-        } catch { throw .failed("\(error)") }
+        return try await environment.blocking(.disk) { () throws(MasterKeyFilesError) in
+            var files = try MasterKeyFiles(identityDirectories: directories, system)
+            let value = try work(&files, system)
+            do throws(FileError) {
+                for path in files.paths where self.verb != .list {
+                    try ProgramEnvironment.giveToDirectoryOwner(path)
+                }
+            } catch { throw .file("\(error)") }
+            return value
+        }
     }
 
     /// Throws unless a node reports the key as retired, and the backups open without it. One report
     /// is enough, even from a lagging node, because retirement is permanent.
-    private func checkIsRetired(
-        _ key: MasterKeyID, _ environment: RealEnvironment
-    ) async throws(CommandError) {
+    private func checkIsRetired(_ key: MasterKeyID, _ environment: RealEnvironment) async throws {
         let addresses = try await self.options.adminAddresses(in: environment)
         let asked = await StatusClient(environment, loop: environment.loops[0]).reports(
             at: addresses)
         let reports = asked.compactMap { try? $0.get().masterKeys }
         guard !reports.isEmpty else {
-            throw .failed("cannot check whether \(key) is still needed: no meta node responded")
+            throw CommandError.failed(
+                "cannot check whether \(key) is still needed: no meta node responded")
         }
         if let report = reports.first(where: { $0.retired.contains(key.description) }) {
             let opening = report.openingBackup
             guard !opening.isEmpty, opening.allSatisfy(report.retired.contains),
                 opening.contains(key.description), !self.options.flag("force")
             else { return }
-            throw .failed(
+            throw CommandError.failed(
                 "the backups still need \(key); run holdfast backup create first, or keep a copy "
                     + "of master.keys for them and pass --force")
         }
         let waiting = reports.map(\.secretsWaiting).max() ?? 0
         if reports.contains(where: { $0.active == key.description }) {
-            throw .failed("\(key) is the active master key; run rotate-master first")
+            throw CommandError.failed("\(key) is the active master key; run rotate-master first")
         }
-        throw .failed(
+        throw CommandError.failed(
             "\(key) is not retired yet (\(waiting) secrets still need to be "
                 + "re-encrypted); see holdfast status")
     }

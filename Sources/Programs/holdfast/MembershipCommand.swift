@@ -63,61 +63,62 @@ struct MembershipCommand {
     private let acceptedLoss: Int
     private let force: Bool
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         guard let verb = Verb(rawValue: options.operands[0]) else {
-            throw .unknownCommand(options.operands[0], of: "node", Self.verbs)
+            throw CommandError.unknownCommand(options.operands[0], of: "node", Self.verbs)
         }
         self.verb = verb
         self.directory = try options.clusterDirectory()
         let names = options.value("roles")?.splitBytes(separator: ",")
         guard let roles = names.map({ NodeRoles(names: $0) }) ?? NodeRoles.all else {
-            throw .usage("--roles must list any of meta, store and edge, or be cache")
+            throw CommandError.usage("--roles must list any of meta, store and edge, or be cache")
         }
         let url = try options.cacheURL()
-        if url != nil, roles != .cache { throw .option("url", requires: "add --roles cache") }
-        if url == nil, roles == .cache { throw .usage("--roles cache requires --url") }
+        if url != nil, roles != .cache {
+            throw CommandError.option("url", requires: "add --roles cache")
+        }
+        if url == nil, roles == .cache { throw CommandError.usage("--roles cache requires --url") }
         (self.roles, self.url, self.zone) = (roles, url, options.value("zone"))
         if let zone = self.zone,
             !(1...NewCluster.zoneLimitBytes).contains(zone.utf8.count)
                 || zone.contains(where: \.isWhitespace)
         {
-            throw .usage("--zone must be one word of at most \(NewCluster.zoneLimitBytes) bytes")
+            throw CommandError.usage(
+                "--zone must be one word of at most \(NewCluster.zoneLimitBytes) bytes")
         }
         let sources = SettingSources(options: options)
-        do throws(SettingsError) {
-            self.tokenSeconds =
-                try sources.seconds("expires", in: Self.tokenSecondsRange)
-                ?? Self.defaultTokenSeconds
-            self.acceptedLoss = try sources.number("accept-loss", in: 0...Int.max) ?? 0
-        } catch { throw .settings(error) }
+        self.tokenSeconds =
+            try sources.seconds("expires", in: Self.tokenSecondsRange)
+            ?? Self.defaultTokenSeconds
+        self.acceptedLoss = try sources.number("accept-loss", in: 0...Int.max) ?? 0
         self.isLost = options.isGiven("lost")
         for option in ["lost", "accept-loss"] where options.isGiven(option) && verb != .remove {
-            throw .option(option, requires: "remove")
+            throw CommandError.option(option, requires: "remove")
         }
         self.force = options.isGiven("force")
-        if self.force, verb != .drain { throw .option("force", requires: "drain") }
+        if self.force, verb != .drain { throw CommandError.option("force", requires: "drain") }
         for option in ["roles", "zone", "expires"] where options.isGiven(option) && verb != .add {
-            throw .option(option, requires: "add")
+            throw CommandError.option(option, requires: "add")
         }
         let number = options.operands.dropFirst().first
         switch verb {
         case .drain, .undrain, .remove:
             guard let id = number.flatMap({ UInt32($0) }), id > 0 else {
-                throw .usage("node \(verb.rawValue) requires a node ID")
+                throw CommandError.usage("node \(verb.rawValue) requires a node ID")
             }
             self.node = NodeID(id)
         case .list, .add:
             guard number == nil else {
-                throw .usage("node \(verb.rawValue) takes no arguments")
+                throw CommandError.usage("node \(verb.rawValue) takes no arguments")
             }
             self.node = nil
         }
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandError) {
+    func run(in environment: RealEnvironment) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
         try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
-            cluster, identity throws(OperatorError) in
+            cluster, identity in
             switch (self.verb, self.node) {
             case (.add, _):
                 try await self.add(by: OperatorAuthority(cluster, root: identity.authority))

@@ -9,11 +9,11 @@ enum NodeCommand {
             flags: MembershipCommand.flags, values: MembershipCommand.values + ["admin"],
             operands: 1...2,
             operandName: MembershipCommand.verbs.joined(separator: "|")),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             if options.operands[0] == "ok-to-stop" {
                 try await StatusCommand.checkStop(options, environment)
             } else if options.isGiven("admin") {
-                throw .option("admin", requires: "ok-to-stop")
+                throw CommandError.option("admin", requires: "ok-to-stop")
             } else {
                 try await MembershipCommand(options).run(in: environment)
             }

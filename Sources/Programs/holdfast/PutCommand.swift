@@ -31,11 +31,11 @@ enum PutCommand {
             flags: ["quiet", "recursive", "skip-same", "skip-unchanged", "verify"],
             shortFlags: ClientCommand.recursiveFlags, lists: ClientCommand.filterOptions,
             operands: 1...Int.max, operandName: "SRC"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
             var sources = options.operands
             guard sources.count > 1 || client.drives != nil else {
-                throw .usage("missing argument BUCKET[/PREFIX]")
+                throw CommandError.usage("missing argument BUCKET[/PREFIX]")
             }
             var destination = try await ClientCommand.path(
                 sources.count > 1 ? sources.removeLast() : ".", client)
@@ -50,7 +50,6 @@ enum PutCommand {
             let display = ProgressDisplay(
                 "uploaded", progress, isQuiet: options.flag("quiet"), environment)
             try await ClientCommand.runTransfer(client, environment, display) {
-                () async throws(FileClientError) in
                 if let drives = client.drives, destination.home != .bucket {
                     wanted.keepsFolders = wanted.filter.choosesAll
                     wanted.keepsFolderNames = try await Self.goInto(
@@ -86,19 +85,18 @@ enum PutCommand {
     private static func putInput(
         _ object: RemotePath, _ options: ParsedOptions, _ client: FileClient,
         _ environment: RealEnvironment
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         guard !object.isBucket, !object.isFolder else {
-            throw .usage("\(object): uploading standard input requires a file name")
+            throw CommandError.usage("\(object): uploading standard input requires a file name")
         }
         for name in ["skip-same", "skip-unchanged", "verify"] + ClientCommand.filterOptions
         where options.isGiven(name) {
-            throw .usage("option '--\(name)' cannot be used with standard input")
+            throw CommandError.usage("option '--\(name)' cannot be used with standard input")
         }
         let progress = TransferProgress()
         let display = ProgressDisplay(
             "uploaded", progress, isQuiet: options.flag("quiet"), environment)
         try await ClientCommand.runTransfer(client, environment, display) {
-            () async throws(FileClientError) in
             try await client.objects.ensureBucket(of: object)
             try await client.put(
                 readingFrom: { (count) async throws(FileClientError) in

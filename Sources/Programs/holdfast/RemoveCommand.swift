@@ -25,12 +25,12 @@ enum RemoveCommand {
             flags: ["recursive", "force", "versions", "quiet"],
             shortFlags: ["r": "recursive", "R": "recursive", "f": "force"], operands: 1...Int.max,
             operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
             let all = try await ClientCommand.paths(options.operands, client)
             let removesVersions = options.flag("versions")
             if removesVersions, let drive = all.first(where: { $0.home != .bucket }) {
-                throw .usage(
+                throw CommandError.usage(
                     "\(drive): --versions only works in buckets; see holdfast trash --help")
             }
             let status = try await Self.trash(all, options, client)
@@ -39,19 +39,14 @@ enum RemoveCommand {
             let progress = TransferProgress(searches: paths.count)
             guard options.flag("recursive") else {
                 guard !removesVersions else {
-                    throw .usage("option '--versions' requires --recursive")
+                    throw CommandError.usage("option '--versions' requires --recursive")
                 }
-                do throws(FileClientError) {
-                    for path in paths { try await client.objects.removeOne(path) }
-                } catch {
-                    throw CommandError.transfer(error)
-                }
+                for path in paths { try await client.objects.removeOne(path) }
                 return status
             }
             let display = ProgressDisplay(
                 "removed", noun: "item", progress, isQuiet: options.flag("quiet"), environment)
             try await ClientCommand.runTransfer(client, environment, display) {
-                () async throws(FileClientError) in
                 for path in paths {
                     if removesVersions {
                         try await client.versions.remove(
@@ -68,22 +63,20 @@ enum RemoveCommand {
     /// Moves those of the operands that are in drives to the trash, and returns the exit status.
     private static func trash(
         _ paths: [RemotePath], _ options: ParsedOptions, _ client: FileClient
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         guard let drives = client.drives else { return ExitStatus.success }
         let operands = zip(options.operands, paths).filter { $0.1.home != .bucket }
         for (text, _) in operands where CopyTarget.name(of: text) == nil {
-            throw .usage("refusing to remove '\(text)'")
+            throw CommandError.usage("refusing to remove '\(text)'")
         }
-        return try await ClientCommand.request { () async throws(FileClientError) in
-            try await ClientCommand.forEach(operands) { operand async throws(FileClientError) in
-                do throws(FileClientError) {
-                    let item = try await DriveItem(operand.1, typedAs: operand.0, drives)
-                    guard !item.file.isFolder || options.flag("recursive") else {
-                        throw .isFolder(item.path)
-                    }
-                    try await drives.delete(item.file)
-                } catch .noSuchFile where options.flag("force") {}
-            }
+        return try await ClientCommand.forEach(operands) { operand async throws(FileClientError) in
+            do throws(FileClientError) {
+                let item = try await DriveItem(operand.1, typedAs: operand.0, drives)
+                guard !item.file.isFolder || options.flag("recursive") else {
+                    throw .isFolder(item.path)
+                }
+                try await drives.delete(item.file)
+            } catch .noSuchFile where options.flag("force") {}
         }
     }
 }

@@ -30,39 +30,38 @@ enum RewindCommand {
             """,
         parser: ClientCommand.parser(
             flags: ["yes"], values: ["to"], operands: 0...1, operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             var time: String?
             if let text = options.value("to") {
                 time = try RewindCommand.time(text, now: environment.wallClock)
             } else if options.flag("yes") {
-                throw .option("yes", requires: "--to")
+                throw CommandError.option("yes", requires: "--to")
             }
             let drives = try await ClientCommand.drives(options, environment, for: "rewind")
-            do throws(FileClientError) {
-                let folder = try await drives.file(named: options.operands.first ?? ".")
-                let client = RewindClient(folder, drives)
-                if let time, options.flag("yes") {
-                    try await client.rewind(to: time) {
-                        ErrorLine.note("to undo: holdfast rewind \(folder.id) --to \($0) --yes")
-                    }
-                    OutputLine.write("rewound \(TransferText.printable(folder.path)) to \(time)")
-                } else if let time {
-                    try await RewindCommand.preview(client, to: time)
-                } else {
-                    try await RewindCommand.listActivity(client)
+            let folder = try await drives.file(named: options.operands.first ?? ".")
+            let client = RewindClient(folder, drives)
+            if let time, options.flag("yes") {
+                try await client.rewind(to: time) {
+                    ErrorLine.note("to undo: holdfast rewind \(folder.id) --to \($0) --yes")
                 }
-                return ExitStatus.success
-            } catch { throw .transfer(error) }
+                OutputLine.write("rewound \(TransferText.printable(folder.path)) to \(time)")
+            } else if let time {
+                try await RewindCommand.preview(client, to: time)
+            } else {
+                try await RewindCommand.listActivity(client)
+            }
+            return ExitStatus.success
         })
 
-    private static func time(_ text: String, now: Timestamp) throws(CommandError) -> String {
+    private static func time(_ text: String, now: Timestamp) throws -> String {
         if let seconds = DurationText.parse(text) {
             return ISOTime.text(now + .seconds(-min(seconds, Int64(Int32.max))))
         }
         let time = String(text.map { $0 == " " ? "T" : $0 })
         let forms = ["", "Z", ":00Z", "T00:00:00Z"].map { time + $0 }
         guard let valid = forms.first(where: { ISOTime.nanoseconds(of: $0) != nil }) else {
-            throw .usage("invalid time '\(text)'; expected '2026-12-24 18:00' or an age such as 2h")
+            throw CommandError.usage(
+                "invalid time '\(text)'; expected '2026-12-24 18:00' or an age such as 2h")
         }
         return valid
     }

@@ -27,29 +27,27 @@ enum ScrubCommand {
             """,
         verbs: ["status"],
         parser: OptionParser(values: ["dir", "node"], operands: 0...1, operandName: "status"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             if let verb = options.operands.first, verb != "status" {
-                throw .unknownCommand(verb, of: "scrub", ["status"])
+                throw CommandError.unknownCommand(verb, of: "scrub", ["status"])
             }
-            let node: NodeID?
-            do throws(SettingsError) {
-                node = try SettingSources(options: options).number("node", in: 1...Int(Int32.max))
-                    .map { NodeID(UInt32($0)) }
-            } catch { throw .settings(error) }
+            let node = try SettingSources(options: options).number("node", in: 1...Int(Int32.max))
+                .map { NodeID(UInt32($0)) }
             let (directory, starts) = (try options.clusterDirectory(), options.operands.isEmpty)
             var reports: [Scrubs.Report] = []
             try await ClusterOperator.run(clusterDirectory: directory, in: environment) {
-                cluster, _ throws(OperatorError) in
+                cluster, _ in
                 let scrubs = try await Scrubs(of: cluster, node: node)
                 reports = starts ? await Self.run(scrubs) : await scrubs.reports()
             }
             for report in reports { OutputLine.write(report.description) }
             if let silent = reports.first(where: { $0.status == nil }) {
-                throw .failed("node \(silent.node) isn't responding; see `holdfast status`")
+                throw CommandError.failed(
+                    "node \(silent.node) isn't responding; see `holdfast status`")
             }
             guard starts, let bad = reports.first(where: { $0.status?.last?.badChunks != 0 })
             else { return ExitStatus.success }
-            throw .failed(
+            throw CommandError.failed(
                 "node \(bad.node) had bad chunks, and repairs them if another copy is intact. "
                     + "Check its disk, and scrub again once no copies are missing"
             )

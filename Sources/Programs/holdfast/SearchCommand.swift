@@ -30,7 +30,7 @@ enum SearchCommand {
         parser: ClientCommand.parser(
             flags: ["long", "json"], shortFlags: ["l": "long"],
             values: ["in", "type", "after", "before"], operands: 0...Int.max, operandName: "WORD"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             var query: [(String, String)] = []
             if !options.operands.isEmpty {
                 query.append(("q", options.operands.joined(separator: " ")))
@@ -40,18 +40,16 @@ enum SearchCommand {
                 guard let time = options.value(name) else { continue }
                 query.append((name, time.containsByte(":") ? time : time + "T00:00:00Z"))
             }
-            guard !query.isEmpty else { throw .usage("missing argument WORD") }
+            guard !query.isEmpty else { throw CommandError.usage("missing argument WORD") }
             let drives = try await ClientCommand.drives(options, environment, for: "search")
             var isWritten = true
-            let unavailable = try await ClientCommand.request { () async throws(FileClientError) in
-                if let folder = options.value("in") {
-                    query.append(("folder", try await drives.file(named: folder).id))
-                }
-                return try await DriveSearch(drives, query: query).run { files in
-                    let lines = files.map { Self.line($0, options) }
-                    isWritten = Terminal.write(lines.joined(), to: .output)
-                    return isWritten
-                }
+            if let folder = options.value("in") {
+                query.append(("folder", try await drives.file(named: folder).id))
+            }
+            let unavailable = try await DriveSearch(drives, query: query).run { files in
+                let lines = files.map { Self.line($0, options) }
+                isWritten = Terminal.write(lines.joined(), to: .output)
+                return isWritten
             }
             for drive in unavailable { ErrorLine.write("\(drive): not searched; try again later") }
             guard isWritten else { return ExitStatus.failure }

@@ -32,7 +32,7 @@ struct ServerCommand {
             """,
         parser: OptionParser(values: ["identity", "data", "join"] + NodeSetting.all.map(\.name)),
         loopCount: { ServerCommand.loopCount($0) },
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             try await ServerCommand(options).run(in: environment)
             return 0
         })
@@ -49,18 +49,16 @@ struct ServerCommand {
     private let options: NodeOptions
     private let token: String?
 
-    init(_ parsed: ParsedOptions) throws(CommandError) {
+    init(_ parsed: ParsedOptions) throws {
         let sources = SettingSources(
             options: parsed, variables: ProgramEnvironment.variables)
-        do throws(SettingsError) {
-            let data = try sources.require("data").value
-            let identity = sources.find("identity")?.value ?? data + "/identity"
-            var options = NodeOptions(
-                identityDirectory: InitCommand.absolute(identity), dataDirectory: data)
-            options.commit = buildCommit
-            try options.read(sources)
-            self.options = options
-        } catch { throw .settings(error) }
+        let data = try sources.require("data").value
+        let identity = sources.find("identity")?.value ?? data + "/identity"
+        var options = NodeOptions(
+            identityDirectory: InitCommand.absolute(identity), dataDirectory: data)
+        options.commit = buildCommit
+        try options.read(sources)
+        self.options = options
         self.token = sources.find("join")?.value
     }
 
@@ -74,13 +72,13 @@ struct ServerCommand {
     }
 
     /// Returns after the node has shut down.
-    func run(in environment: RealEnvironment) async throws(CommandError) {
+    func run(in environment: RealEnvironment) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
         ResourceLimits.raiseDescriptorLimit()
         let signals: SignalStream
         do throws(StreamError) {
             signals = try await environment.catchSignals([.terminate, .interrupt])
-        } catch { throw .failed("cannot install signal handlers: \(error)") }
+        } catch { throw CommandError.failed("cannot install signal handlers: \(error)") }
         defer { signals.close() }
         let running = Mutex<Stop?>(nil)
         let end = environment.loops[0].spawn {
@@ -97,21 +95,19 @@ struct ServerCommand {
         await end.finished()
     }
 
-    private func start(in environment: RealEnvironment) async throws(CommandError) -> Stop {
+    private func start(in environment: RealEnvironment) async throws -> Stop {
         let setup = NodeSetup(self.options, machine: ProgramEnvironment.hostName, in: environment)
+        let identity = try await setup.identity(joining: self.token)
+        let stop = try await self.start(identity, in: environment)
+        var password: String?
+        // A full or read-only disk must not stop a node that can serve.
         do throws(NodeError) {
-            let identity = try await setup.identity(joining: self.token)
-            let stop = try await self.start(identity, in: environment)
-            var password: String?
-            // A full or read-only disk must not stop a node that can serve.
-            do throws(NodeError) {
-                password = try await setup.started(with: identity.configuration)
-            } catch {
-                ErrorLine.note("operator commands may not find this node: \(error)")
-            }
-            self.printWelcome(identity.configuration, password: password)
-            return stop
-        } catch { throw .failed("\(error)") }
+            password = try await setup.started(with: identity.configuration)
+        } catch {
+            ErrorLine.note("operator commands may not find this node: \(error)")
+        }
+        self.printWelcome(identity.configuration, password: password)
+        return stop
     }
 
     private func start(

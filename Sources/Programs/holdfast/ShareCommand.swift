@@ -35,7 +35,7 @@ struct ShareCommand {
         parser: ClientCommand.parser(
             flags: ["with-me", "by-me", "json"], values: ["with", "role", "expires", "revoke"],
             operands: 0...2, operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let command = try ShareCommand(options, now: environment.wallClock)
             let drives = try await ClientCommand.drives(options, environment, for: "share")
             return try await command.run(drives)
@@ -55,33 +55,36 @@ struct ShareCommand {
 
     private static let expiresSecondsRange: ClosedRange<Int64> = 1...(3_650 * 86_400)
 
-    init(_ options: ParsedOptions, now: Timestamp) throws(CommandError) {
+    init(_ options: ParsedOptions, now: Timestamp) throws {
         self.isJSON = options.flag("json")
         let given = ["with", "revoke", "with-me", "by-me"].filter { options.isGiven($0) }
         guard given.count < 2 else {
-            throw .usage("options '--\(given[0])' and '--\(given[1])' cannot be used together")
+            throw CommandError.usage(
+                "options '--\(given[0])' and '--\(given[1])' cannot be used together")
         }
         for option in ["role", "expires"] where options.isGiven(option) && given != ["with"] {
-            throw .option(option, requires: "--with")
+            throw CommandError.option(option, requires: "--with")
         }
         if options.operands.count == 2 {
             let (verb, name) = (options.operands[0], options.operands[1])
             guard ["accept", "decline"].contains(verb), given.isEmpty else {
-                throw .usage("unexpected argument '\(name)'")
+                throw CommandError.usage("unexpected argument '\(name)'")
             }
             self.action = .answer(name, isAccepted: verb == "accept")
             return
         }
         if let list = given.first, list.hasSuffix("-me") {
-            guard options.operands.isEmpty else { throw .usage("--\(list) takes no PATH") }
+            guard options.operands.isEmpty else {
+                throw CommandError.usage("--\(list) takes no PATH")
+            }
             self.action = list == "by-me" ? .byMe : .withMe
             return
         }
         guard let path = options.operands.first else {
-            throw .usage("missing argument PATH; or pass --with-me or --by-me")
+            throw CommandError.usage("missing argument PATH; or pass --with-me or --by-me")
         }
         if self.isJSON, let option = given.first {
-            throw .usage("option '--json' cannot be used with --\(option)")
+            throw CommandError.usage("option '--json' cannot be used with --\(option)")
         }
         if let user = options.value("with") {
             self.action = .share(
@@ -94,58 +97,50 @@ struct ShareCommand {
         }
     }
 
-    private static func expiry(
-        _ options: ParsedOptions, now: Timestamp
-    ) throws(CommandError) -> Timestamp?? {
+    private static func expiry(_ options: ParsedOptions, now: Timestamp) throws -> Timestamp?? {
         guard options.value("expires") != "never" else { return .some(nil) }
-        do throws(SettingsError) {
-            let sources = SettingSources(options: options)
-            guard let seconds = try sources.seconds("expires", in: Self.expiresSecondsRange) else {
-                return nil
-            }
-            return now + .seconds(seconds)
-        } catch { throw .settings(error) }
+        let sources = SettingSources(options: options)
+        guard let seconds = try sources.seconds("expires", in: Self.expiresSecondsRange) else {
+            return nil
+        }
+        return now + .seconds(seconds)
     }
 
     /// Parses `--role`, or returns `fallback` if the option is absent.
-    static func role(
-        _ options: ParsedOptions, default fallback: ShareRole
-    ) throws(CommandError) -> ShareRole {
+    static func role(_ options: ParsedOptions, default fallback: ShareRole) throws -> ShareRole {
         guard let text = options.value("role") else { return fallback }
         guard let role = ShareRole(rawValue: text) else {
-            throw .usage(
+            throw CommandError.usage(
                 "--role: invalid value '\(text)': expected viewer, uploader, editor or manager")
         }
         return role
     }
 
-    func run(_ drives: DriveClient) async throws(CommandError) -> Int32 {
-        do throws(FileClientError) {
-            switch self.action {
-            case .withMe: return self.write(try await drives.sharedWithMe())
-            case .byMe: return self.write(try await drives.sharedByMe(), owner: nil)
-            case .show(let path):
-                let file = try await drives.file(named: path)
-                return self.write(try await drives.grants(on: file), owner: file.owner)
-            case .share(let path, let user, let role, let expires):
-                let file = try await drives.file(named: path)
-                try await drives.share(file, with: user, as: role, expires: expires)
-                return Self.say("\(user) now has the \(role) role on \(file.path)")
-            case .answer(let name, let isAccepted):
-                return try await Self.answer(name, isAccepted: isAccepted, drives)
-            case .revoke(let path, let user):
-                let file = try await drives.file(named: path)
-                let left = try await drives.unshare(file, from: user)
-                guard let other = left.first else {
-                    return Self.say("\(user) has no access to \(file.path)")
-                }
-                ErrorLine.write(
-                    "\(user) still has access to \(file.path) as \(other.role) of "
-                        + "\(other.shared.path): holdfast share \(other.shared.path) --revoke "
-                        + user)
-                return ExitStatus.failure
+    func run(_ drives: DriveClient) async throws -> Int32 {
+        switch self.action {
+        case .withMe: return self.write(try await drives.sharedWithMe())
+        case .byMe: return self.write(try await drives.sharedByMe(), owner: nil)
+        case .show(let path):
+            let file = try await drives.file(named: path)
+            return self.write(try await drives.grants(on: file), owner: file.owner)
+        case .share(let path, let user, let role, let expires):
+            let file = try await drives.file(named: path)
+            try await drives.share(file, with: user, as: role, expires: expires)
+            return Self.say("\(user) now has the \(role) role on \(file.path)")
+        case .answer(let name, let isAccepted):
+            return try await Self.answer(name, isAccepted: isAccepted, drives)
+        case .revoke(let path, let user):
+            let file = try await drives.file(named: path)
+            let left = try await drives.unshare(file, from: user)
+            guard let other = left.first else {
+                return Self.say("\(user) has no access to \(file.path)")
             }
-        } catch { throw .transfer(error) }
+            ErrorLine.write(
+                "\(user) still has access to \(file.path) as \(other.role) of "
+                    + "\(other.shared.path): holdfast share \(other.shared.path) --revoke "
+                    + user)
+            return ExitStatus.failure
+        }
     }
 
     private static func answer(

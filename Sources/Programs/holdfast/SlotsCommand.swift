@@ -29,7 +29,7 @@ struct SlotsCommand {
         verbs: ["show", "move"],
         parser: OptionParser(
             values: ["dir", "from", "to", "group"], operands: 1...1, operandName: "show|move"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             try await SlotsCommand(options).run(in: environment)
             return 0
         })
@@ -45,37 +45,36 @@ struct SlotsCommand {
     private let verb: Verb
     private let directory: String
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         self.directory = try options.clusterDirectory()
         let sources = SettingSources(options: options)
         let slots = 0...Slot.count - 1
         let (first, last, group): (Int?, Int?, Int?)
-        do throws(SettingsError) {
-            first = try sources.number("from", in: slots)
-            last = try sources.number("to", in: slots)
-            group = try sources.number("group", in: 1...Slot.count)
-        } catch { throw .settings(error) }
+        first = try sources.number("from", in: slots)
+        last = try sources.number("to", in: slots)
+        group = try sources.number("group", in: 1...Slot.count)
         switch options.operands[0] {
         case "show":
             guard first == nil, last == nil, group == nil else {
-                throw .usage("options '--from', '--to' and '--group' can only be used with move")
+                throw CommandError.usage(
+                    "options '--from', '--to' and '--group' can only be used with move")
             }
             self.verb = .show
         case "move":
             guard let first, let last, let group, first <= last else {
-                throw .usage(
+                throw CommandError.usage(
                     "slots move requires --from, --to and --group, with --from at most --to")
             }
             self.verb = .move(
                 first: Slot(rawValue: UInt16(first)), last: Slot(rawValue: UInt16(last)),
                 group: GroupID(UInt32(group)))
-        case let other: throw .unknownCommand(other, of: "slots", Self.subcommand.verbs)
+        case let other: throw CommandError.unknownCommand(other, of: "slots", Self.subcommand.verbs)
         }
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandError) {
+    func run(in environment: RealEnvironment) async throws {
         try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
-            cluster, _ throws(OperatorError) in
+            cluster, _ in
             switch self.verb {
             case .show:
                 let lines = try await cluster.slots()
@@ -86,7 +85,7 @@ struct SlotsCommand {
                     by: environment.now + Self.moveTimeout
                 ) { Terminal.write($0 + "\n", to: .output) }
                 guard isDone else {
-                    throw .refused(
+                    throw CommandError.failed(
                         "timed out; slots \(first)-\(last) are still moving, see `holdfast slots "
                             + "show`")
                 }

@@ -18,7 +18,7 @@ enum StatCommand {
             """,
         parser: ClientCommand.parser(
             flags: ["json"], operands: 1...Int.max, operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
             let paths = try await ClientCommand.paths(options.operands, client)
             var status = ExitStatus.success
@@ -29,9 +29,7 @@ enum StatCommand {
                     let text = number > 0 && !isJSON ? "\n" + shown : shown
                     guard Terminal.write(text, to: .output) else { return ExitStatus.failure }
                 } catch {
-                    guard ExitStatus.of(error) == ExitStatus.notFound else {
-                        throw CommandError.transfer(error)
-                    }
+                    guard ExitStatus.of(error) == ExitStatus.notFound else { throw error }
                     ErrorLine.write("\(error)")
                     status = ExitStatus.notFound
                 }

@@ -22,7 +22,7 @@ enum StatusCommand {
 
             """,
         parser: OptionParser(flags: ["json"], values: ["dir", "admin", "config"]),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let status = try await Self.fetch(options, environment)
             let text =
                 options.flag("json")
@@ -32,27 +32,28 @@ enum StatusCommand {
         })
 
     /// Runs `holdfast node ok-to-stop ID`.
-    static func checkStop(
-        _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) {
+    static func checkStop(_ options: ParsedOptions, _ environment: RealEnvironment) async throws {
         guard options.operands.count == 2, let node = UInt32(options.operands[1]) else {
-            throw .usage("node ok-to-stop requires a node ID")
+            throw CommandError.usage("node ok-to-stop requires a node ID")
         }
         let status = try await Self.fetch(options, environment)
         guard
             status.nodes.contains(where: { $0.id == node })
                 || status.caches.contains(where: { $0.node == node })
-        else { throw .failed("node \(node) is not in the cluster; see holdfast status") }
+        else {
+            throw CommandError.failed("node \(node) is not in the cluster; see holdfast status")
+        }
         let reasons = status.reasonsNotToStop(node)
         guard reasons.isEmpty else {
-            throw .failed("node \(node) is not ok to stop: " + reasons.joined(separator: "; "))
+            throw CommandError.failed(
+                "node \(node) is not ok to stop: " + reasons.joined(separator: "; "))
         }
         OutputLine.write("node \(node) is ok to stop")
     }
 
     private static func fetch(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> ClusterStatus {
+    ) async throws -> ClusterStatus {
         let addresses = try await options.adminAddresses(in: environment)
         do throws(NodeStatusError) {
             return try await StatusClient(environment, loop: environment.loops[0]).status(
@@ -60,7 +61,7 @@ enum StatusCommand {
         } catch {
             let places = addresses.map(\.description).joined(separator: ", ")
             let hint = error == .cacheNode ? "" : "; start the node, or run this on another one"
-            throw .failed("no status from \(places): \(error)\(hint)")
+            throw CommandError.failed("no status from \(places): \(error)\(hint)")
         }
     }
 }

@@ -15,7 +15,7 @@ struct Subcommand: Sendable {
     /// The number of event loops, each with its own thread.
     var loopCount: @Sendable (ParsedOptions) -> Int = { _ in 1 }
     /// Runs the command and returns its exit status.
-    let run: @Sendable (ParsedOptions, RealEnvironment) async throws(CommandError) -> Int32
+    let run: @Sendable (ParsedOptions, RealEnvironment) async throws -> Int32
 
     /// All commands, in the order in which `holdfast help` lists them.
     static let all: [Subcommand] = [
@@ -102,13 +102,30 @@ enum ExitStatus {
     }
 }
 
-enum CommandError: Error, CustomStringConvertible {
-    /// The arguments are invalid.
-    case usage(String)
-    case settings(SettingsError)
-    case transfer(FileClientError)
-    /// Any other failure, with its message.
-    case failed(String)
+/// How a command failed: its message and its exit status.
+struct CommandError: Error, CustomStringConvertible {
+    let description: String
+    let exitStatus: Int32
+
+    init(_ description: String, status: Int32) {
+        self.description = description
+        self.exitStatus = status
+    }
+
+    /// Converts whatever a command throws.
+    init(_ error: any Error) {
+        switch error {
+        case let error as CommandError: self = error
+        case let error as FileClientError: self.init("\(error)", status: ExitStatus.of(error))
+        case is SettingsError: self = .usage("\(error)")
+        default: self = .failed("\(error)")
+        }
+    }
+
+    /// Reports invalid arguments.
+    static func usage(_ text: String) -> Self { Self(text, status: ExitStatus.usage) }
+
+    static func failed(_ text: String) -> Self { Self(text, status: ExitStatus.failure) }
 
     static func unknownCommand(_ word: String, of command: String, _ verbs: [String]) -> Self {
         let advice =
@@ -120,22 +137,6 @@ enum CommandError: Error, CustomStringConvertible {
     /// Reports an option that was passed to a command that doesn't use it.
     static func option(_ name: String, requires use: String) -> Self {
         .usage("option '--\(name)' can only be used with \(use)")
-    }
-
-    var description: String {
-        switch self {
-        case .usage(let text), .failed(let text): text
-        case .settings(let error): error.description
-        case .transfer(let error): error.description
-        }
-    }
-
-    var exitStatus: Int32 {
-        switch self {
-        case .usage, .settings: ExitStatus.usage
-        case .transfer(let error): ExitStatus.of(error)
-        case .failed: ExitStatus.failure
-        }
     }
 }
 

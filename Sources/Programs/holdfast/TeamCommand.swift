@@ -35,12 +35,10 @@ struct TeamCommand {
         parser: ClientCommand.parser(
             flags: ["json", "yes"], values: ["role", "quota", "transfer-to"], operands: 1...3,
             operandName: TeamCommand.verbs.joined(separator: "|")),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let command = try TeamCommand(options)
             let drives = try await ClientCommand.drives(options, environment, for: "team")
-            do throws(FileClientError) { return try await command.run(drives) } catch {
-                throw .transfer(error)
-            }
+            return try await command.run(drives)
         })
 
     static let verbs = ["list", "members", "add", "remove", "create", "rename", "drive", "delete"]
@@ -60,17 +58,17 @@ struct TeamCommand {
     private let verb: Verb
     private let isJSON: Bool
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         let name = options.operands[0]
         let names = options.operands.dropFirst()
         guard Self.verbs.contains(name) else {
-            throw .unknownCommand(name, of: "team", Self.verbs)
+            throw CommandError.unknownCommand(name, of: "team", Self.verbs)
         }
         for (option, verbs) in [
             ("json", ["list", "members"]), ("role", ["add"]), ("quota", ["create", "drive"]),
             ("transfer-to", ["delete"]), ("yes", ["delete"]),
         ] where options.isGiven(option) && !verbs.contains(name) {
-            throw .option(option, requires: verbs.joined(separator: " or "))
+            throw CommandError.option(option, requires: verbs.joined(separator: " or "))
         }
         let wanted =
             switch name {
@@ -81,7 +79,7 @@ struct TeamCommand {
             default: "TEAM"
             }
         guard names.count == wanted.split(separator: " ").count else {
-            throw .usage("usage: holdfast team \(name) \(wanted)")
+            throw CommandError.usage("usage: holdfast team \(name) \(wanted)")
         }
         let team = names.first ?? ""
         let other = names.last ?? ""

@@ -30,34 +30,32 @@ enum TrashCommand {
         verbs: ["list", "restore", "purge", "empty"],
         parser: ClientCommand.parser(
             flags: ["yes", "json"], values: ["name"], operands: 0...2, operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let action = try Action(options)
             let drives = try await ClientCommand.drives(options, environment, for: "trash")
-            do throws(FileClientError) {
-                switch action {
-                case .list(let path):
-                    return try await TrashCommand.list(path, drives, isJSON: options.flag("json"))
-                case .restore(let name):
-                    let file = try await drives.restore(
-                        try await drives.deleted(drives.resolve(name).description),
-                        name: options.value("name"))
-                    Terminal.write("restored \(TransferText.printable(file.path))\n", to: .output)
-                    return ExitStatus.success
-                case .purge(let name):
-                    return try await TrashCommand.purge(
-                        try await drives.deleted(drives.resolve(name).description), drives,
-                        isConfirmed: options.flag("yes"))
-                case .empty:
-                    guard options.flag("yes") else {
-                        ErrorLine.write(
-                            "this would permanently delete everything in the trash; add --yes to "
-                                + "confirm")
-                        return ExitStatus.usage
-                    }
-                    try await drives.emptyTrash()
-                    return ExitStatus.success
+            switch action {
+            case .list(let path):
+                return try await TrashCommand.list(path, drives, isJSON: options.flag("json"))
+            case .restore(let name):
+                let file = try await drives.restore(
+                    try await drives.deleted(drives.resolve(name).description),
+                    name: options.value("name"))
+                Terminal.write("restored \(TransferText.printable(file.path))\n", to: .output)
+                return ExitStatus.success
+            case .purge(let name):
+                return try await TrashCommand.purge(
+                    try await drives.deleted(drives.resolve(name).description), drives,
+                    isConfirmed: options.flag("yes"))
+            case .empty:
+                guard options.flag("yes") else {
+                    ErrorLine.write(
+                        "this would permanently delete everything in the trash; add --yes to "
+                            + "confirm")
+                    return ExitStatus.usage
                 }
-            } catch { throw .transfer(error) }
+                try await drives.emptyTrash()
+                return ExitStatus.success
+            }
         })
 
     private enum Action {
@@ -66,19 +64,21 @@ enum TrashCommand {
         case purge(String)
         case empty
 
-        init(_ options: ParsedOptions) throws(CommandError) {
+        init(_ options: ParsedOptions) throws {
             let words = options.operands
             var option: String?
             switch words.first {
             case "restore", "purge":
                 guard words.count == 2 else {
-                    throw .usage("trash \(words[0]) requires a PATH or ID")
+                    throw CommandError.usage("trash \(words[0]) requires a PATH or ID")
                 }
                 let isPurge = words[0] == "purge"
                 self = isPurge ? .purge(words[1]) : .restore(words[1])
                 option = isPurge ? "yes" : "name"
             case "empty":
-                guard words.count == 1 else { throw .usage("trash empty takes no PATH") }
+                guard words.count == 1 else {
+                    throw CommandError.usage("trash empty takes no PATH")
+                }
                 self = .empty
                 option = "yes"
             case "list":
@@ -86,13 +86,15 @@ enum TrashCommand {
                 option = "json"
             case let path:
                 guard words.count < 2 else {
-                    throw .unknownCommand(words[0], of: "trash", TrashCommand.subcommand.verbs)
+                    throw CommandError.unknownCommand(
+                        words[0], of: "trash", TrashCommand.subcommand.verbs)
                 }
                 self = .list(path)
                 option = "json"
             }
             for name in ["json", "name", "yes"] where options.isGiven(name) && name != option {
-                throw .usage("option '--\(name)' cannot be used with this form of trash")
+                throw CommandError.usage(
+                    "option '--\(name)' cannot be used with this form of trash")
             }
         }
     }

@@ -24,13 +24,13 @@ enum UpgradeCommand {
             """,
         verbs: ["confirm"],
         parser: OptionParser(values: ["dir"], operands: 1...1, operandName: "confirm"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             guard options.operands[0] == "confirm" else {
-                throw .unknownCommand(options.operands[0], of: "upgrade", ["confirm"])
+                throw CommandError.unknownCommand(options.operands[0], of: "upgrade", ["confirm"])
             }
             let directory = try options.clusterDirectory()
             try await ClusterOperator.run(clusterDirectory: directory, in: environment) {
-                cluster, _ throws(OperatorError) in
+                cluster, _ in
                 let version = try await cluster.confirmUpgrade()
                 OutputLine.write("cluster version: \(version)")
             }

@@ -41,11 +41,12 @@ struct UserCommand {
         parser: OptionParser(
             flags: ["administrator", "adopt", "json", "yes"],
             values: [
-                "dir", "password-file", "quota", "transfer-to", "display-name", "email", "directory",
+                "dir", "password-file", "quota", "transfer-to", "display-name", "email",
+                "directory",
                 "require-two-factor",
             ],
             operands: 1...2, operandName: UserCommand.verbs.joined(separator: "|") + " NAME"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             try await UserCommand(options).run(in: environment)
             return 0
         })
@@ -75,7 +76,7 @@ struct UserCommand {
     private let passwordFile: String?
     private let isJSON: Bool
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         let name = options.operands[0]
         self.directory = try options.clusterDirectory()
         self.isJSON = options.flag("json")
@@ -87,15 +88,14 @@ struct UserCommand {
             ("display-name", ["add", "edit"]), ("email", ["add", "edit"]),
             ("directory", ["policy"]), ("require-two-factor", ["policy"]),
         ] where options.isGiven(option) && !verbs.contains(name) {
-            throw .option(option, requires: verbs.joined(separator: " or "))
+            throw CommandError.option(option, requires: verbs.joined(separator: " or "))
         }
         self.verb = try Self.verb(name, options)
     }
 
-    private static func verb(_ name: String, _ options: ParsedOptions) throws(CommandError) -> Verb
-    {
+    private static func verb(_ name: String, _ options: ParsedOptions) throws -> Verb {
         if ["list", "policy"].contains(name), options.operands.count > 1 {
-            throw .usage("user \(name) takes no arguments")
+            throw CommandError.usage("user \(name) takes no arguments")
         }
         switch name {
         case "list": return .list
@@ -107,7 +107,7 @@ struct UserCommand {
         case "edit":
             let changes = try Self.profile(options)
             guard changes != UserChanges() else {
-                throw .usage("user edit requires --display-name or --email")
+                throw CommandError.usage("user edit requires --display-name or --email")
             }
             return .change(try Self.user(options), changes)
         case "reset-two-factor": return .resetTwoFactor(try Self.user(options))
@@ -133,30 +133,31 @@ struct UserCommand {
         case "invite": return .invite(try Self.user(options))
         case "reset": return .reset(try Self.user(options))
         case "quota":
-            guard options.isGiven("quota") else { throw .usage("missing option '--quota'") }
+            guard options.isGiven("quota") else {
+                throw CommandError.usage("missing option '--quota'")
+            }
             return .quota(try Self.user(options), bytes: try Self.quota(options))
         case "remove":
             let user = try Self.user(options)
             let heir = try Self.heir(options, of: "user remove")
             guard heir.map({ UserName($0) != nil }) ?? true else { throw Self.badName }
             return .remove(user, heir: heir.flatMap { UserName($0) })
-        default: throw .unknownCommand(name, of: "user", Self.verbs)
+        default: throw CommandError.unknownCommand(name, of: "user", Self.verbs)
         }
     }
 
-    private static func isOn(_ name: String, _ options: ParsedOptions) throws(CommandError) -> Bool?
-    {
+    private static func isOn(_ name: String, _ options: ParsedOptions) throws -> Bool? {
         guard let text = options.value(name) else { return nil }
         guard text == "on" || text == "off" else {
-            throw .usage("--\(name): invalid value '\(text)': expected on or off")
+            throw CommandError.usage("--\(name): invalid value '\(text)': expected on or off")
         }
         return text == "on"
     }
 
-    private static func profile(_ options: ParsedOptions) throws(CommandError) -> UserChanges {
+    private static func profile(_ options: ParsedOptions) throws -> UserChanges {
         let limit = CatalogLimits.userLabelBytes
         for name in ["display-name", "email"] where options.value(name)?.utf8.count ?? 0 > limit {
-            throw .usage("--\(name): the value has more than \(limit) bytes")
+            throw CommandError.usage("--\(name): the value has more than \(limit) bytes")
         }
         var changes = UserChanges()
         changes.displayName = options.value("display-name")
@@ -166,13 +167,14 @@ struct UserCommand {
     }
 
     /// Returns the new owner of the drives, or `nil` if the operator has confirmed their deletion.
-    static func heir(_ options: ParsedOptions, of command: String) throws(CommandError) -> String? {
+    static func heir(_ options: ParsedOptions, of command: String) throws -> String? {
         guard let heir = options.value("transfer-to") else {
-            throw .usage("\(command) requires --transfer-to: the new owner of the drives, or nobody")
+            throw CommandError.usage(
+                "\(command) requires --transfer-to: the new owner of the drives, or nobody")
         }
         guard heir == "nobody" else { return heir }
         guard options.flag("yes") else {
-            throw .usage(
+            throw CommandError.usage(
                 "--transfer-to nobody permanently deletes every drive of \(options.operands[1]), "
                     + "with its trash and versions; add --yes to confirm")
         }
@@ -180,27 +182,28 @@ struct UserCommand {
     }
 
     /// Returns the quota in bytes, or `nil` if it is unlimited.
-    static func quota(_ options: ParsedOptions) throws(CommandError) -> UInt64? {
+    static func quota(_ options: ParsedOptions) throws -> UInt64? {
         guard let text = options.value("quota"), text != "none" else { return nil }
         guard let bytes = SizeText.parse(text) else {
-            throw .usage("--quota: invalid value '\(text)': expected a size such as 5GB, or none")
+            throw CommandError.usage(
+                "--quota: invalid value '\(text)': expected a size such as 5GB, or none")
         }
         return bytes
     }
 
     private static let badName = CommandError.usage("invalid username: expected \(UserName.rule)")
 
-    private static func user(_ options: ParsedOptions) throws(CommandError) -> UserName {
+    private static func user(_ options: ParsedOptions) throws -> UserName {
         guard options.operands.count == 2 else {
-            throw .usage("user \(options.operands[0]) requires exactly one NAME")
+            throw CommandError.usage("user \(options.operands[0]) requires exactly one NAME")
         }
         guard let name = UserName(options.operands[1]) else { throw Self.badName }
         return name
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandError) {
+    func run(in environment: RealEnvironment) async throws {
         try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
-            cluster, _ throws(OperatorError) in
+            cluster, _ in
             try await self.execute(on: cluster, in: environment)
         }
     }

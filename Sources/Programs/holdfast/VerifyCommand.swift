@@ -26,7 +26,7 @@ enum VerifyCommand {
 
             """,
         parser: OptionParser(flags: ["json", "quiet"], operands: 1...1, operandName: "DIR"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let directory = options.operands[0]
             let isQuiet = options.flag("quiet") || options.flag("json")
             let files = environment.files

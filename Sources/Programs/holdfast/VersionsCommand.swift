@@ -33,7 +33,7 @@ struct VersionsCommand {
         parser: ClientCommand.parser(
             flags: ["json", "all"], values: ["version", "days"], operands: 1...2,
             operandName: "PATH"),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             try await VersionsCommand(options).run(options, in: environment)
         })
 
@@ -62,37 +62,34 @@ struct VersionsCommand {
     private let verb: Verb
     private let place: String
 
-    init(_ options: ParsedOptions) throws(CommandError) {
+    init(_ options: ParsedOptions) throws {
         let words = options.operands
         let verb = Verb(rawValue: words[0])
         guard words.count == 2 || verb == nil else {
-            throw .usage("versions \(words[0]) requires a PATH or BUCKET")
+            throw CommandError.usage("versions \(words[0]) requires a PATH or BUCKET")
         }
         guard words.count == 1 || verb != nil else {
-            throw .unknownCommand(words[0], of: "versions", Self.subcommand.verbs)
+            throw CommandError.unknownCommand(words[0], of: "versions", Self.subcommand.verbs)
         }
         self.verb = verb ?? .list
         self.place = words[words.count - 1]
         for option in ["version", "days", "json", "all"]
         where options.isGiven(option) && !self.verb.options.contains(option) {
-            throw .usage("option '--\(option)' cannot be used with \(self.verb.rawValue)")
+            throw CommandError.usage(
+                "option '--\(option)' cannot be used with \(self.verb.rawValue)")
         }
         guard self.verb != .delete || options.isGiven("version") != options.isGiven("all") else {
-            throw .usage("versions delete requires either --version ID or --all")
+            throw CommandError.usage("versions delete requires either --version ID or --all")
         }
     }
 
-    func run(
-        _ options: ParsedOptions, in environment: RealEnvironment
-    ) async throws(CommandError) -> Int32 {
+    func run(_ options: ParsedOptions, in environment: RealEnvironment) async throws -> Int32 {
         let client = try await ClientCommand.client(options, environment)
         let path = try await ClientCommand.path(self.place, client)
         guard let drives = client.drives, path.home != .bucket else {
             return try await self.run(inBucket: path, client, options)
         }
-        let file = try await ClientCommand.request { () async throws(FileClientError) in
-            try await drives.existing(path.description)
-        }
+        let file = try await drives.existing(path.description)
         return try await self.run(on: file, drives, options)
     }
 
@@ -100,41 +97,42 @@ struct VersionsCommand {
 
     private func run(
         on file: DriveFile, _ drives: DriveClient, _ options: ParsedOptions
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         switch self.verb {
         case .enable, .suspend:
-            throw .usage(
+            throw CommandError.usage(
                 "\(self.place): drives always keep versions for 30 days; "
                     + "\(self.verb.rawValue) only works on buckets")
         case .list, .restore, .delete: break
         }
         guard !file.isFolder else {
-            throw .usage("\(self.place) is a folder; in a drive, versions requires a file")
+            throw CommandError.usage(
+                "\(self.place) is a folder; in a drive, versions requires a file")
         }
         guard !file.isDeleted else {
-            throw .failed(
+            throw CommandError.failed(
                 "\(self.place) is in the trash; restore it first: holdfast trash restore "
                     + "\(self.place)")
         }
-        do throws(FileClientError) {
-            if self.verb == .delete {
-                let version = options.value("version")
-                try await drives.delete(version: version, of: file)
-                let what = version.map { "version \($0)" } ?? "all old versions"
-                Terminal.write(
-                    TransferText.printable("deleted \(what) of \(self.place)") + "\n", to: .output)
-                return ExitStatus.success
-            }
-            guard self.verb == .restore else {
-                let versions = try await drives.versions(of: file)
-                return Self.write(versions, isJSON: options.flag("json"))
-                    ? ExitStatus.success : ExitStatus.failure
-            }
-            guard let version = options.value("version") else { throw .notDeleted(file.remotePath) }
-            try await drives.restore(version: version, of: file)
-            self.reportRestored(version)
+        if self.verb == .delete {
+            let version = options.value("version")
+            try await drives.delete(version: version, of: file)
+            let what = version.map { "version \($0)" } ?? "all old versions"
+            Terminal.write(
+                TransferText.printable("deleted \(what) of \(self.place)") + "\n", to: .output)
             return ExitStatus.success
-        } catch { throw .transfer(error) }
+        }
+        guard self.verb == .restore else {
+            let versions = try await drives.versions(of: file)
+            return Self.write(versions, isJSON: options.flag("json"))
+                ? ExitStatus.success : ExitStatus.failure
+        }
+        guard let version = options.value("version") else {
+            throw FileClientError.notDeleted(file.remotePath)
+        }
+        try await drives.restore(version: version, of: file)
+        self.reportRestored(version)
+        return ExitStatus.success
     }
 
     private func reportRestored(_ version: String) {
@@ -146,35 +144,31 @@ struct VersionsCommand {
 
     private func run(
         inBucket path: RemotePath, _ client: FileClient, _ options: ParsedOptions
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         guard self.verb != .delete else {
-            throw .usage(
+            throw CommandError.usage(
                 "versions delete only works in drives; in a bucket, use holdfast rm --versions")
         }
         guard self.verb != .restore || !path.isBucket else {
-            throw .usage("\(self.place) is a bucket; expected BUCKET/KEY")
+            throw CommandError.usage("\(self.place) is a bucket; expected BUCKET/KEY")
         }
         guard ![.enable, .suspend].contains(self.verb) || path.isBucket else {
-            throw .usage("\(self.place) is not a bucket; versioning applies to a whole bucket")
+            throw CommandError.usage(
+                "\(self.place) is not a bucket; versioning applies to a whole bucket")
         }
-        let days: Int?
-        do throws(SettingsError) {
-            days = try SettingSources(options: options).number("days", in: Self.days)
-        } catch { throw .settings(error) }
-        do throws(FileClientError) {
-            switch self.verb {
-            case .delete: break
-            case .enable: try await client.versions.enable(in: path, days: days)
-            case .suspend: try await client.versions.suspend(in: path)
-            case .list:
-                let isWritten = try await Self.list(path, client, isJSON: options.flag("json"))
-                return isWritten ? ExitStatus.success : ExitStatus.failure
-            case .restore:
-                self.reportRestored(
-                    try await client.versions.restore(path, version: options.value("version")))
-            }
-            return ExitStatus.success
-        } catch { throw .transfer(error) }
+        let days = try SettingSources(options: options).number("days", in: Self.days)
+        switch self.verb {
+        case .delete: break
+        case .enable: try await client.versions.enable(in: path, days: days)
+        case .suspend: try await client.versions.suspend(in: path)
+        case .list:
+            let isWritten = try await Self.list(path, client, isJSON: options.flag("json"))
+            return isWritten ? ExitStatus.success : ExitStatus.failure
+        case .restore:
+            self.reportRestored(
+                try await client.versions.restore(path, version: options.value("version")))
+        }
+        return ExitStatus.success
     }
 
     private static func list(

@@ -17,12 +17,10 @@ enum WhoAmICommand {
 
             """,
         parser: ClientCommand.parser(flags: ["json"], operands: 0...0, operandName: ""),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let (client, drives) = try await ClientCommand.signedIn(
                 options, environment, for: "whoami")
-            let account = try await ClientCommand.request { () async throws(FileClientError) in
-                try await Account(drives)
-            }
+            let account = try await Account(drives)
             let quota = account.quotaBytes.map { " of \(TransferText.size($0))" } ?? ""
             let rows = [
                 ["user", account.user + (account.isAdministrator ? " (administrator)" : "")],

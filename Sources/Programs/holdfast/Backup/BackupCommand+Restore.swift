@@ -8,22 +8,23 @@ import Settings
 extension BackupCommand {
     private static let progressPeriod = Duration.seconds(10)
 
-    func restore() async throws(CommandError) {
+    func restore() async throws {
         try self.refuse(["to", "keep"], operands: 2)
         guard self.options.isGiven("master-keys") else {
-            throw .usage("restore requires --master-keys with the old cluster's master.keys")
+            throw CommandError.usage(
+                "restore requires --master-keys with the old cluster's master.keys")
         }
         let directory = try self.options.clusterDirectory()
         let reader = try await self.reader()
         var totals: RestoreRun.Totals?
         try await ClusterOperator.run(clusterDirectory: directory, in: self.environment) {
-            admin, _ async throws(OperatorError) in
+            admin, _ in
             var run = RestoreRun(
                 reader, into: admin.cluster, build: buildCommit, environment: self.environment)
             run.skipsDamaged = self.options.flag("skip-damaged")
             do throws(BackupError) { totals = try await self.showProgress(of: run) } catch {
-                if case .restoreRefused = error { throw .refused("\(error)") }
-                throw .refused("\(error); run this again to continue")
+                if case .restoreRefused = error { throw CommandError.failed("\(error)") }
+                throw CommandError.failed("\(error); run this again to continue")
             }
         }
         if self.options.flag("skip-damaged") {
@@ -35,7 +36,7 @@ extension BackupCommand {
         OutputLine.write("restored backup \(reader.backup.name): \(Self.summary(totals))")
         OutputLine.write(Self.warning)
         guard totals.damagedChunks == 0 else {
-            throw .failed(
+            throw CommandError.failed(
                 "\(totals.damagedChunks) damaged chunk(s) were skipped, so some files can't be "
                     + "read; 'holdfast export' lists them")
         }

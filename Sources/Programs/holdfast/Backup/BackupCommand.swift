@@ -38,7 +38,7 @@ struct BackupCommand {
         parser: OptionParser(
             flags: ["skip-damaged"], values: BackupOptions.values + ["to", "keep"],
             operands: 1...2, operandName: Self.verbs.joined(separator: "|")),
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             let command = BackupCommand(options: options, environment: environment)
             switch options.operands[0] {
             case "create": try await command.create()
@@ -46,7 +46,7 @@ struct BackupCommand {
             case "verify": try await command.verify()
             case "prune": try await command.prune()
             case "restore": try await command.restore()
-            case let other: throw .unknownCommand(other, of: "backup", Self.verbs)
+            case let other: throw CommandError.unknownCommand(other, of: "backup", Self.verbs)
             }
             return ExitStatus.success
         })
@@ -56,9 +56,9 @@ struct BackupCommand {
     let options: ParsedOptions
     let environment: RealEnvironment
 
-    private func create() async throws(CommandError) {
+    private func create() async throws {
         try self.refuse(["from", "keep", "skip-damaged"])
-        try await self.withRun("to") { run async throws(BackupError) in
+        try await self.withRun("to") { run in
             let created = try await run.create()
             OutputLine.write(
                 "created backup \(created.backup.name): "
@@ -67,35 +67,31 @@ struct BackupCommand {
         }
     }
 
-    private func list() async throws(CommandError) {
+    private func list() async throws {
         try self.refuse(["to", "keep", "skip-damaged"])
         let repository = try await BackupOptions.repository(self.options, self.environment)
-        try await BackupOptions.mappingErrors { () async throws(BackupError) in
-            for name in try await repository.backupNames() {
-                do throws(BackupError) {
-                    let backup = try await repository.backup(named: name)
-                    // Names keep ascending after a clock that was ahead is corrected.
-                    let note =
-                        backup.time == backup.position
-                        ? "" : "  made at \(ISOTime.textInSeconds(backup.time))"
-                    OutputLine.write("\(name)  \(TransferText.size(backup.sizeBytes))\(note)")
-                } catch {
-                    guard case .damaged = error else { throw error }
-                    OutputLine.write("\(name)  damaged")
-                }
+        for name in try await repository.backupNames() {
+            do throws(BackupError) {
+                let backup = try await repository.backup(named: name)
+                // Names keep ascending after a clock that was ahead is corrected.
+                let note =
+                    backup.time == backup.position
+                    ? "" : "  made at \(ISOTime.textInSeconds(backup.time))"
+                OutputLine.write("\(name)  \(TransferText.size(backup.sizeBytes))\(note)")
+            } catch {
+                guard case .damaged = error else { throw error }
+                OutputLine.write("\(name)  damaged")
             }
         }
     }
 
-    private func verify() async throws(CommandError) {
+    private func verify() async throws {
         try self.refuse(["to", "keep", "skip-damaged"], operands: 2)
         let reader = try await self.reader()
-        let result = try await BackupOptions.mappingErrors { () async throws(BackupError) in
-            try await BackupVerification(of: reader, report: { ErrorLine.note($0) })
-        }
+        let result = try await BackupVerification(of: reader, report: { ErrorLine.note($0) })
         for problem in result.problems { OutputLine.write(problem) }
         guard result.problemCount == 0 else {
-            throw .failed(
+            throw CommandError.failed(
                 "backup \(reader.backup.name) has \(result.problemCount) problem(s); move any "
                     + "corrupt packs out of the repository, and create a new backup")
         }
@@ -104,12 +100,12 @@ struct BackupCommand {
                 + "\(result.chunkCount) chunks")
     }
 
-    private func prune() async throws(CommandError) {
+    private func prune() async throws {
         try self.refuse(["to", "skip-damaged"])
         guard let count = self.options.value("keep").flatMap({ Int($0) }), count > 0 else {
-            throw .usage("prune requires --keep with a number of backups, at least 1")
+            throw CommandError.usage("prune requires --keep with a number of backups, at least 1")
         }
-        try await self.withRun("from") { run async throws(BackupError) in
+        try await self.withRun("from") { run in
             let summary = try await run.prune(keeping: count)
             for name in summary.deletedBackups { OutputLine.write("deleted backup \(name)") }
             OutputLine.write("freed \(TransferText.size(summary.freedBytes))")
@@ -117,44 +113,37 @@ struct BackupCommand {
     }
 
     /// Opens the backup that the second operand names, by default the newest.
-    func reader() async throws(CommandError) -> BackupReader {
+    func reader() async throws -> BackupReader {
         let repository = try await BackupOptions.repository(self.options, self.environment)
-        return try await BackupOptions.mappingErrors { () async throws(BackupError) in
-            try await repository.reader(of: self.options.operands.dropFirst().first)
-        }
+        return try await repository.reader(of: self.options.operands.dropFirst().first)
     }
 
     /// Connects to the cluster as its operator, with the storage that `option` names.
-    private func withRun(
-        _ option: String, _ body: (BackupRun) async throws(BackupError) -> Void
-    ) async throws(CommandError) {
+    private func withRun(_ option: String, _ body: (BackupRun) async throws -> Void) async throws {
         let storage = try await BackupOptions.storage(option, self.options, self.environment)
         let directory = try self.options.clusterDirectory()
         let keys = try await BackupOptions.masterKeys(self.options, self.environment)
         try await ClusterOperator.run(clusterDirectory: directory, in: self.environment) {
-            admin, identity async throws(OperatorError) in
+            admin, identity in
             ProgramEnvironment.keepNewFilesPrivate()
             if let storage = storage as? DirectoryStorage {
-                do throws(FileError) {
-                    try ProgramEnvironment.becomeOwner(of: storage.location)
-                } catch {
-                    throw .refused("\(error)")
-                }
+                try ProgramEnvironment.becomeOwner(of: storage.location)
             }
             var run = BackupRun(
                 cluster: admin.cluster, id: identity.configuration.cluster, storage: storage,
                 masterKeys: keys, environment: self.environment)
             run.report = { ErrorLine.note($0) }
-            do throws(BackupError) { try await body(run) } catch { throw .refused("\(error)") }
+            try await body(run)
         }
     }
 
-    func refuse(_ others: [String], operands: Int = 1) throws(CommandError) {
+    func refuse(_ others: [String], operands: Int = 1) throws {
         for other in others where self.options.isGiven(other) {
-            throw .usage("option '--\(other)' cannot be used with \(self.options.operands[0])")
+            throw CommandError.usage(
+                "option '--\(other)' cannot be used with \(self.options.operands[0])")
         }
         if let extra = self.options.operands.dropFirst(operands).first {
-            throw .usage("unexpected argument '\(extra)'")
+            throw CommandError.usage("unexpected argument '\(extra)'")
         }
     }
 }

@@ -13,31 +13,29 @@ enum BackupOptions {
     /// Opens the repository at `--from`.
     static func repository(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> Repository {
+    ) async throws -> Repository {
         let storage = try await Self.storage("from", options, environment)
         let keys = try await Self.masterKeys(options, environment)
-        return try await Self.mappingErrors { () async throws(BackupError) in
-            try await Repository.open(storage, masterKeys: keys, environment: environment)
-        }
+        return try await Repository.open(storage, masterKeys: keys, environment: environment)
     }
 
     /// Returns the storage that an option names, by default that of `HOLDFAST_BACKUP_TO`.
     static func storage(
         _ option: String, _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> any RepositoryStorage {
+    ) async throws -> any RepositoryStorage {
         let variables = ProgramEnvironment.variables
         guard let text = options.value(option) ?? variables["HOLDFAST_BACKUP_TO"] else {
-            throw .usage("missing option '--\(option)'")
+            throw CommandError.usage("missing option '--\(option)'")
         }
         do throws(BackupError) {
             return try await RepositoryLocation(text, variables: variables).storage(environment)
-        } catch { throw .usage("\(error)") }
+        } catch { throw CommandError.usage("\(error)") }
     }
 
     /// Reads `--master-keys`, by default the keys of the meta nodes in the cluster directory.
     static func masterKeys(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> MasterKeyRing {
+    ) async throws -> MasterKeyRing {
         let files = environment.files
         if let path = options.value("master-keys") {
             do {
@@ -45,7 +43,7 @@ enum BackupOptions {
                     try MasterKeyRing(
                         text: String(decoding: try files.contents(of: path), as: UTF8.self))
                 }
-            } catch { throw .failed("--master-keys: \(error)") }
+            } catch { throw CommandError.failed("--master-keys: \(error)") }
         }
         do {
             let directory = try options.clusterDirectory()
@@ -56,13 +54,8 @@ enum BackupOptions {
                 return ring
             }
         } catch {
-            throw .usage("pass --master-keys with the cluster's master.keys, or a readable --dir")
+            throw CommandError.usage(
+                "pass --master-keys with the cluster's master.keys, or a readable --dir")
         }
-    }
-
-    static func mappingErrors<Value>(
-        _ work: () async throws(BackupError) -> Value
-    ) async throws(CommandError) -> Value {
-        do throws(BackupError) { return try await work() } catch { throw .failed("\(error)") }
     }
 }

@@ -9,45 +9,46 @@ extension SyncCommand {
     static let noFolders = "no folders are synced; add one with holdfast sync FOLDER PATH"
 
     /// Returns the folder that contains the operand, or all folders if there is none.
-    func selectedFolders() async throws(CommandError) -> [SyncedFolder] {
+    func selectedFolders() async throws -> [SyncedFolder] {
         let folders = try await self.registry.folders()
         guard let operand = self.operands.first else { return folders }
         let path = await self.registry.resolve(operand)
         guard let folder = folders.first(where: { $0.contains(path) }) else {
-            throw .usage("\(path) is not in a synced folder; see holdfast sync list")
+            throw CommandError.usage("\(path) is not in a synced folder; see holdfast sync list")
         }
         return [folder]
     }
 
     /// Returns the folder that contains the operand, which is optional if only one is synced.
-    func selectedFolder() async throws(CommandError) -> SyncedFolder {
+    func selectedFolder() async throws -> SyncedFolder {
         let folders = try await self.selectedFolders()
-        guard let folder = folders.first else { throw .usage(Self.noFolders) }
+        guard let folder = folders.first else { throw CommandError.usage(Self.noFolders) }
         guard folders.count == 1 else {
-            throw .usage("missing argument FOLDER: several are synced; see holdfast sync list")
+            throw CommandError.usage(
+                "missing argument FOLDER: several are synced; see holdfast sync list")
         }
         return folder
     }
 
     /// Returns the folder that `FOLDER [PATH]` names, after adding it if it is new and saving
     /// the settings from the command line.
-    func setUp(mayBeRunning: Bool) async throws(CommandError) -> SyncedFolder {
+    func setUp(mayBeRunning: Bool) async throws -> SyncedFolder {
         let path = await self.registry.resolve(self.operands[0])
         let folders = try await self.registry.folders()
         let known = folders.first { $0.path == path }
         if known == nil { try await self.rejectMistypedCommand(at: path) }
         let remote = try await self.remotePath(of: known)
         guard var folder = known ?? remote.map({ SyncedFolder(path: path, remotePath: $0) }) else {
-            throw .usage(
+            throw CommandError.usage(
                 "'\(self.operands[0])' is neither a command nor a synced folder; the commands are "
                     + "\(Self.verbList), and a new folder needs a PATH")
         }
         guard remote ?? folder.remotePath == folder.remotePath else {
-            throw .usage(
+            throw CommandError.usage(
                 "\(path) is synced with \(folder.remotePath); run holdfast sync remove on it first")
         }
         if !mayBeRunning, try await SyncControl(folder, self.registry).send(.status) != nil {
-            throw .alreadySyncing(folder)
+            throw CommandError.alreadySyncing(folder)
         }
         folder = try self.applyingSettings(to: folder)
         let hasSession = known == nil ? false : try await self.registry.session(of: folder) != nil
@@ -66,38 +67,36 @@ extension SyncCommand {
     }
 
     /// Returns a client with the session of `holdfast login`, and its file of CA certificates.
-    private func login(
-        isOptional: Bool
-    ) async throws(CommandError) -> (client: FileClient, ca: String?)? {
+    private func login(isOptional: Bool) async throws -> (client: FileClient, ca: String?)? {
         let (options, environment) = (self.options, self.registry.environment)
         let client: FileClient
-        do throws(CommandError) {
+        do {
             client = try await ClientCommand.signedIn(options, environment, for: "sync").client
-        } catch .usage where isOptional { return nil }
-        do throws(SettingsError) {
-            let ca = try await environment.blocking(.disk) { () throws(SettingsError) in
-                try ClientSettings.sources(
-                    options, variables: ProgramEnvironment.variables, files: environment.files
-                ).find("ca")?.value
-            }
-            return (client, ca)
-        } catch { throw .settings(error) }
+        } catch let error as CommandError where isOptional && error.exitStatus == ExitStatus.usage {
+            return nil
+        }
+        let ca = try await environment.blocking(.disk) {
+            try ClientSettings.sources(
+                options, variables: ProgramEnvironment.variables, files: environment.files
+            ).find("ca")?.value
+        }
+        return (client, ca)
     }
 
     /// Keeps `sync puase photos` from creating and syncing a folder called `puase`.
-    private func rejectMistypedCommand(at path: String) async throws(CommandError) {
+    private func rejectMistypedCommand(at path: String) async throws {
         let (word, verbs) = (self.options.operands[0], Self.subcommand.verbs)
         guard !verbs.contains(word), Suggestion.nearest(to: word, among: verbs) != nil else {
             return
         }
-        let local = try await self.registry.withFiles { files throws(FileError) in
+        let local = try await self.registry.withFiles { files in
             try files.status(path)
         }
-        if local == nil { throw .unknownCommand(word, of: "sync", verbs) }
+        if local == nil { throw CommandError.unknownCommand(word, of: "sync", verbs) }
     }
 
     /// Resolves the operand PATH, if there is one. The saved spelling needs no connection.
-    private func remotePath(of known: SyncedFolder?) async throws(CommandError) -> String? {
+    private func remotePath(of known: SyncedFolder?) async throws -> String? {
         guard let text = self.operands.dropFirst().first else { return nil }
         if let saved = known?.remotePath, text.withoutTrailingSlash == saved { return saved }
         let client =
@@ -109,12 +108,12 @@ extension SyncCommand {
         defer { client.close() }
         if text.splitBytes(separator: "/").first?.containsByte("(") == true {
             // It may start with the name of a mount, such as "Plans (ada)".
-            do throws(FileClientError) {
+            do {
                 _ = try await RemoteFolder.open(text, createsMissing: false, client: client)
                 return String(text.withoutTrailingSlash)
-            } catch .noSuchDrive {
+            } catch FileClientError.noSuchDrive {
                 // It is a folder in the user's drive.
-            } catch { throw .transfer(error) }
+            }
         }
         return try await ClientCommand.path(text, client).withoutTrailingSlash.description
     }
@@ -123,35 +122,35 @@ extension SyncCommand {
     /// missing side is an unmounted disk or a deleted folder.
     private func create(
         _ folder: SyncedFolder, besides others: [SyncedFolder], _ client: FileClient
-    ) async throws(CommandError) {
+    ) async throws {
         for other in others where other.contains(folder.path) || folder.contains(other.path) {
-            throw .usage("\(folder.path) overlaps the synced folder \(other.path)")
+            throw CommandError.usage("\(folder.path) overlaps the synced folder \(other.path)")
         }
         let session = ClientSettings.sessionFile(ProgramEnvironment.variables)
         for own in [session, self.registry.root].compactMap(\.self)
         where folder.contains(await self.registry.resolve(own)) {
-            throw .usage("cannot sync \(folder.path): it contains this device's \(own)")
+            throw CommandError.usage("cannot sync \(folder.path): it contains this device's \(own)")
         }
-        let local = try await self.registry.withFiles { files throws(FileError) in
+        let local = try await self.registry.withFiles { files in
             try files.status(folder.path)
         }
-        guard local?.isDirectory != false else { throw .usage("\(folder.path) is not a folder") }
+        guard local?.isDirectory != false else {
+            throw CommandError.usage("\(folder.path) is not a folder")
+        }
+        let path = folder.remotePath
         do throws(FileClientError) {
-            let path = folder.remotePath
-            do throws(FileClientError) {
-                _ = try await RemoteFolder.open(path, createsMissing: false, client: client)
-            } catch {
-                guard error.isNotFound else { throw error }
-                _ = try await RemoteFolder.open(path, createsMissing: true, client: client)
-                if !self.options.flag("quiet") { ErrorLine.note("created \(path) on the server") }
-            }
-        } catch { throw .transfer(error) }
-        try await self.registry.withFiles { files throws(FileError) in
+            _ = try await RemoteFolder.open(path, createsMissing: false, client: client)
+        } catch {
+            guard error.isNotFound else { throw error }
+            _ = try await RemoteFolder.open(path, createsMissing: true, client: client)
+            if !self.options.flag("quiet") { ErrorLine.note("created \(path) on the server") }
+        }
+        try await self.registry.withFiles { files in
             try files.makeDirectoryDurably(folder.statePath)
         }
     }
 
-    func applyingSettings(to saved: SyncedFolder) throws(CommandError) -> SyncedFolder {
+    func applyingSettings(to saved: SyncedFolder) throws -> SyncedFolder {
         var folder = saved
         for (name, path) in self.options.repeated {
             try folder.setExcluded(name == "exclude", path)
@@ -163,10 +162,8 @@ extension SyncCommand {
             ("upload-limit", \SyncedFolder.maxUploadBytesPerSecond),
             ("download-limit", \.maxDownloadBytesPerSecond),
         ] where self.options.isGiven(name) {
-            do throws(SettingsError) {
-                folder[keyPath: limit] = try SettingSources(options: self.options)
-                    .rate(name, atLeast: FileClientOptions.minBandwidthLimit)
-            } catch { throw .settings(error) }
+            folder[keyPath: limit] = try SettingSources(options: self.options)
+                .rate(name, atLeast: FileClientOptions.minBandwidthLimit)
         }
         return folder
     }
@@ -175,7 +172,7 @@ extension SyncCommand {
     ///
     /// - Returns: Whether there is such a process.
     @discardableResult
-    func save(_ folder: SyncedFolder) async throws(CommandError) -> Bool {
+    func save(_ folder: SyncedFolder) async throws -> Bool {
         try await self.registry.save(folder)
         return try await SyncControl(folder, self.registry).send(.reload) != nil
     }

@@ -15,17 +15,18 @@ extension SyncCommand {
     }
 
     /// Lists, restores or deletes the files that the operand selects: by ID, or by path.
-    func runTrash(_ action: String) async throws(CommandError) -> Int32 {
+    func runTrash(_ action: String) async throws -> Int32 {
         guard action != "empty" || self.options.flag("yes") else {
-            throw .usage("this would permanently delete the local trash; add --yes to confirm")
+            throw CommandError.usage(
+                "this would permanently delete the local trash; add --yes to confirm")
         }
         let (word, folders) = (self.operands.first, try await self.registry.folders())
-        guard !folders.isEmpty else { throw .usage(Self.noFolders) }
+        guard !folders.isEmpty else { throw CommandError.usage(Self.noFolders) }
         let path = await self.registry.resolve(word ?? "/")
         let isID = word?.utf8.count == 16 && word.flatMap { Hex.decode($0) } != nil
         var lines: [Line] = []
         for folder in isID ? folders : try await self.selectedFolders() {
-            let found = try await self.withTrash(of: folder) { trash throws(FileError) in
+            let found = try await self.withTrash(of: folder) { trash in
                 var (lines, restored) = ([Line](), Set<String>())
                 for item in trash.oldestFirst.reversed() {
                     var full = "\(folder.path)/\(item.record.path)"
@@ -66,10 +67,10 @@ extension SyncCommand {
 
     private func withTrash(
         of folder: SyncedFolder,
-        _ work: @escaping @Sendable (LocalTrash) throws(FileError) -> [Line]
-    ) async throws(CommandError) -> [Line] {
+        _ work: @escaping @Sendable (LocalTrash) throws -> [Line]
+    ) async throws -> [Line] {
         let environment = self.registry.environment
-        return try await self.registry.withFiles { files throws(FileError) in
+        return try await self.registry.withFiles { files in
             // The trash of a disk that isn't mounted must not look empty.
             _ = try files.list(folder.statePath)
             let tree = try environment.openFolder(folder.path)

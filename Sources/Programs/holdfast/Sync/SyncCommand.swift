@@ -43,7 +43,7 @@ struct SyncCommand {
             flags: ["once", "quiet", "json", "yes", "upload"], values: ["keep"],
             lists: ["exclude", "include"], operands: 1...3, operandName: "FOLDER or COMMAND"),
         loopCount: { _ in 2 },
-        run: { options, environment async throws(CommandError) in
+        run: { options, environment in
             try await SyncCommand(options, environment).run()
         })
 
@@ -91,7 +91,7 @@ struct SyncCommand {
     /// The second verb of `sync trash`.
     private let action: String?
 
-    private init(_ options: ParsedOptions, _ environment: RealEnvironment) throws(CommandError) {
+    private init(_ options: ParsedOptions, _ environment: RealEnvironment) throws {
         self.options = options
         self.registry = try SyncRegistry(environment)
         self.verb = Verb(rawValue: options.operands[0])
@@ -118,23 +118,26 @@ struct SyncCommand {
         let form = "sync \(self.verb?.rawValue ?? "FOLDER")"
         for name in Self.settingNames + ["once", "quiet", "json", "keep", "yes", "upload"]
         where options.isGiven(name) && !allowed.contains(name) {
-            throw .usage("option '--\(name)' cannot be used with \(form)")
+            throw CommandError.usage("option '--\(name)' cannot be used with \(form)")
         }
         if self.verb == nil, self.operands.count > counts.upperBound {
-            throw .usage("expected FOLDER [PATH], or one of the commands \(Self.verbList)")
+            throw CommandError.usage(
+                "expected FOLDER [PATH], or one of the commands \(Self.verbList)")
         }
         if self.operands.count > counts.upperBound {
-            throw .usage("unexpected argument '\(self.operands[counts.upperBound])'")
+            throw CommandError.usage("unexpected argument '\(self.operands[counts.upperBound])'")
         }
-        if self.operands.count < counts.lowerBound { throw .usage("\(form) requires a path") }
+        if self.operands.count < counts.lowerBound {
+            throw CommandError.usage("\(form) requires a path")
+        }
     }
 
-    private func run() async throws(CommandError) -> Int32 {
+    private func run() async throws -> Int32 {
         switch self.verb {
         case nil where self.options.flag("once"):
-            do throws(CommandError) {
+            do {
                 return try await self.pass(.verify, try await self.setUp(mayBeRunning: true))
-            } catch .transfer(let error) { throw .failed(error.description) }
+            } catch let error as FileClientError { throw CommandError.failed(error.description) }
         case nil:
             let folder = try await self.setUp(mayBeRunning: false)
             return try await SyncProcess(folder, pass: nil, self.options, self.registry).run()
@@ -144,12 +147,12 @@ struct SyncCommand {
         case .status, .list: return try await self.showStatus()
         case .set:
             guard Self.settingNames.contains(where: self.options.isGiven) else {
-                throw .usage("sync set requires a setting; see holdfast help syncing")
+                throw CommandError.usage("sync set requires a setting; see holdfast help syncing")
             }
             try await self.save(self.applyingSettings(to: try await self.selectedFolder()))
         case .pause, .resume:
             let folders = try await self.selectedFolders()
-            guard !folders.isEmpty else { throw .usage(Self.noFolders) }
+            guard !folders.isEmpty else { throw CommandError.usage(Self.noFolders) }
             for var folder in folders {
                 folder.isPaused = self.verb == .pause
                 let isRunning = try await self.save(folder)
@@ -177,7 +180,7 @@ struct SyncCommand {
     /// such process, makes a pass in this one.
     private func pass(
         _ request: SyncControl.Request, _ folder: SyncedFolder
-    ) async throws(CommandError) -> Int32 {
+    ) async throws -> Int32 {
         let (control, environment) = (SyncControl(folder, self.registry), self.registry.environment)
         guard var report = try await control.send(request) else {
             return try await SyncProcess(folder, pass: request, self.options, self.registry).run()
@@ -198,7 +201,7 @@ struct SyncCommand {
         return report.state == .upToDate ? ExitStatus.success : ExitStatus.failure
     }
 
-    private func showStatus() async throws(CommandError) -> Int32 {
+    private func showStatus() async throws -> Int32 {
         var (texts, rows): ([String], [[String]]) = ([], [])
         let isJSON = self.options.flag("json")
         for folder in try await self.selectedFolders() {
@@ -212,20 +215,20 @@ struct SyncCommand {
         return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 
-    private func report(of folder: SyncedFolder) async throws(CommandError) -> SyncReport {
+    private func report(of folder: SyncedFolder) async throws -> SyncReport {
         var last = (try await self.registry.lastReport(of: folder) ?? SyncReport(folder))
             .withoutAgent(isPaused: folder.isPaused)
-        do throws(CommandError) {
+        do {
             let control = SyncControl(folder, self.registry)
             return try await control.send(.status, timeout: Self.statusTimeout) ?? last
         } catch {
-            (last.state, last.error) = (.error, error.description)
+            (last.state, last.error) = (.error, "\(error)")
             return last
         }
     }
 
     /// Returns the selected folder, or among several the only one with held changes.
-    private func holdingFolder() async throws(CommandError) -> SyncedFolder {
+    private func holdingFolder() async throws -> SyncedFolder {
         var holding: [SyncedFolder] = []
         for folder in try await self.selectedFolders()
         where try await self.report(of: folder).awaitsConfirmation {
@@ -234,27 +237,27 @@ struct SyncCommand {
         return holding.count == 1 ? holding[0] : try await self.selectedFolder()
     }
 
-    private func resolve() async throws(CommandError) -> Int32 {
+    private func resolve() async throws -> Int32 {
         guard let choice = self.options.value("keep").flatMap(ConflictCopy.Choice.init) else {
-            throw .usage("sync resolve requires --keep current or --keep copy")
+            throw CommandError.usage("sync resolve requires --keep current or --keep copy")
         }
         let folder = try await self.selectedFolder()
         let path = await self.registry.resolve(self.operands[0])
-        let copies = try await self.registry.withFiles { files throws(FileError) in
+        let copies = try await self.registry.withFiles { files in
             try ConflictCopy.all(at: path, in: folder, files)
         }
         if copies.isEmpty {
-            let kind = try await self.registry.withFiles { files throws(FileError) in
+            let kind = try await self.registry.withFiles { files in
                 try files.kind(path)
             }
-            guard kind != nil else { throw .transfer(.noSuchFile(path: path)) }
+            guard kind != nil else { throw FileClientError.noSuchFile(path: path) }
             ErrorLine.note("no conflicts in \(path)")
         }
         let byOriginal = Dictionary(grouping: copies, by: \.original)
         var status = ExitStatus.success
         for copy in copies {
             let isOnlyCopy = byOriginal[copy.original]?.count == 1
-            let obstacle = try await self.registry.withFiles { files throws(FileError) in
+            let obstacle = try await self.registry.withFiles { files in
                 try copy.resolve(keeping: choice, isOnlyCopy: isOnlyCopy, in: folder, files)
             }
             if let obstacle {
@@ -268,17 +271,18 @@ struct SyncCommand {
         return status
     }
 
-    private func remove() async throws(CommandError) {
+    private func remove() async throws {
         let folder = try await self.selectedFolder()
         guard await self.registry.resolve(self.operands[0]) == folder.path else {
-            throw .usage("the synced folder is \(folder.path); to omit a part of it, use --exclude")
+            throw CommandError.usage(
+                "the synced folder is \(folder.path); to omit a part of it, use --exclude")
         }
         try await SyncUnit(folder, self.registry).uninstall()
         // The process has closed the agent's state by the time it responds.
         try await self.registry.removeSettings(of: folder)
         _ = try await SyncControl(folder, self.registry).send(.reload)
         await self.registry.signOut(folder, self.options)
-        let hasTrash = try await self.registry.withFiles { [registry] files throws(FileError) in
+        let hasTrash = try await self.registry.withFiles { [registry] files in
             try files.removeTree(registry.directory(of: folder))
             return try folder.removeState(files)
         }

@@ -51,9 +51,7 @@ struct SyncControl: Sendable {
     /// Sends a request. Returns `nil` if no process is syncing the folder.
     ///
     /// - Parameter timeout: The default allows for an agent that takes long to stop.
-    func send(
-        _ request: Request, timeout: Duration = .seconds(30)
-    ) async throws(CommandError) -> SyncReport? {
+    func send(_ request: Request, timeout: Duration = .seconds(30)) async throws -> SyncReport? {
         let deadline = self.environment.now + timeout
         do throws(StreamError) {
             let stream = try await self.socket.connect()
@@ -62,28 +60,28 @@ struct SyncControl: Sendable {
             stream.finishWriting()
             return JSONValue(try await Self.read(stream, by: deadline))?.decode(as: SyncReport.self)
         } catch .deadlineExceeded {
-            throw .failed("the process that syncs \(self.path) is not responding")
+            throw CommandError.failed("the process that syncs \(self.path) is not responding")
         } catch {
             return nil
         }
     }
 
     /// Opens the socket. The caller holds the folder's lock.
-    func listen() async throws(CommandError) -> any Listener {
+    func listen() async throws -> any Listener {
         do throws(StreamError) { return try await self.socket.listen() } catch {
-            throw .failed("cannot create the control socket: \(error)")
+            throw CommandError.failed("cannot create the control socket: \(error)")
         }
     }
 
     /// Responds to one request at a time, until the listener is closed or `respond` throws.
     func serve(
-        _ listener: any Listener, _ respond: (Request) async throws(CommandError) -> SyncReport
-    ) async throws(CommandError) {
+        _ listener: any Listener, _ respond: (Request) async throws -> SyncReport
+    ) async throws {
         while true {
             let stream: any ByteStream
             do throws(StreamError) { stream = try await listener.accept() } catch {
                 if error == .closed { return }
-                throw .failed("the control socket failed: \(error)")
+                throw CommandError.failed("the control socket failed: \(error)")
             }
             defer { stream.close() }
             guard let request = await self.request(from: stream) else { continue }

@@ -47,7 +47,7 @@ final class SyncProcess: Sendable {
     }
 
     /// Syncs until the pass is complete, a signal arrives, or the folder is removed.
-    func run() async throws(CommandError) -> Int32 {
+    func run() async throws -> Int32 {
         let folder = self.state.withLock { $0.folder }
         let lock = try await self.registry.lock(folder)
         defer { lock.close() }
@@ -63,7 +63,7 @@ final class SyncProcess: Sendable {
             signals.close()
         }
         try await self.startAgent(listener)
-        try await self.control.serve(listener) { request async throws(CommandError) in
+        try await self.control.serve(listener) { request in
             if request == .reload {
                 await self.stopAgent()
                 try await self.startAgent(listener)
@@ -90,7 +90,7 @@ final class SyncProcess: Sendable {
     }
 
     /// Starts an agent with the saved settings. Closes `listener` when there is nothing left to do.
-    private func startAgent(_ listener: any Listener) async throws(CommandError) {
+    private func startAgent(_ listener: any Listener) async throws {
         guard let folder = try await self.registry.current(self.state.withLock { $0.folder }) else {
             self.display.log(.notice("the folder is no longer synced"))
             return listener.close()
@@ -128,7 +128,7 @@ final class SyncProcess: Sendable {
             state.lastReport = report
             return state.folder
         }
-        do throws(CommandError) { try await self.registry.save(report, of: folder) } catch {
+        do { try await self.registry.save(report, of: folder) } catch {
             self.display.log(.notice("cannot save the status: \(error)"))
         }
     }
@@ -144,12 +144,11 @@ final class SyncProcess: Sendable {
         }
     }
 
-    private func closeOnSignal(_ listener: any Listener) async throws(CommandError) -> SignalStream
-    {
+    private func closeOnSignal(_ listener: any Listener) async throws -> SignalStream {
         let signals: SignalStream
         do throws(StreamError) {
             signals = try await self.environment.catchSignals([.interrupt, .terminate])
-        } catch { throw .failed("cannot install signal handlers: \(error)") }
+        } catch { throw CommandError.failed("cannot install signal handlers: \(error)") }
         let loop = self.environment.loops[0]
         loop.spawn {
             guard let signal = await signals.next() else { return }

@@ -15,9 +15,9 @@ struct SyncRegistry: Sendable {
     private static let settingsFile = "/folder.json"
     private static let reportFile = "/report.json"
 
-    init(_ environment: RealEnvironment) throws(CommandError) {
+    init(_ environment: RealEnvironment) throws {
         guard let state = ClientSettings.stateDirectory(ProgramEnvironment.variables) else {
-            throw .failed("cannot find the list of synced folders: HOME is not set")
+            throw CommandError.failed("cannot find the list of synced folders: HOME is not set")
         }
         self.environment = environment
         self.root = state + "/sync"
@@ -26,8 +26,8 @@ struct SyncRegistry: Sendable {
     func directory(of folder: SyncedFolder) -> String { self.root + "/" + folder.id }
 
     /// Returns all folders, sorted by path.
-    func folders() async throws(CommandError) -> [SyncedFolder] {
-        let names = try await self.withFiles { files throws(FileError) in
+    func folders() async throws -> [SyncedFolder] {
+        let names = try await self.withFiles { files in
             try files.status(self.root) == nil ? [] : files.list(self.root)
         }
         var folders: [SyncedFolder] = []
@@ -39,13 +39,13 @@ struct SyncRegistry: Sendable {
     }
 
     /// Returns a folder's current settings, or `nil` if it has been removed.
-    func current(_ folder: SyncedFolder) async throws(CommandError) -> SyncedFolder? {
+    func current(_ folder: SyncedFolder) async throws -> SyncedFolder? {
         try await self.read(SyncedFolder.self, self.directory(of: folder) + Self.settingsFile)
     }
 
-    func save(_ folder: SyncedFolder) async throws(CommandError) {
+    func save(_ folder: SyncedFolder) async throws {
         let directory = self.directory(of: folder)
-        try await self.withFiles { files throws(FileError) in
+        try await self.withFiles { files in
             try files.makeDirectoryDurably(directory)
             try files.replace(
                 directory + Self.settingsFile, with: Array(JSONLine.text(folder).utf8))
@@ -53,33 +53,33 @@ struct SyncRegistry: Sendable {
     }
 
     /// Takes a folder off the list. Its process exits when it next reads the settings.
-    func removeSettings(of folder: SyncedFolder) async throws(CommandError) {
-        try await self.withFiles { files throws(FileError) in
+    func removeSettings(of folder: SyncedFolder) async throws {
+        try await self.withFiles { files in
             try files.remove(self.directory(of: folder) + Self.settingsFile)
         }
     }
 
     /// Returns what the folder's agent reported when it last stopped.
-    func lastReport(of folder: SyncedFolder) async throws(CommandError) -> SyncReport? {
+    func lastReport(of folder: SyncedFolder) async throws -> SyncReport? {
         try await self.read(SyncReport.self, self.directory(of: folder) + Self.reportFile)
     }
 
-    func save(_ report: SyncReport, of folder: SyncedFolder) async throws(CommandError) {
+    func save(_ report: SyncReport, of folder: SyncedFolder) async throws {
         let path = self.directory(of: folder) + Self.reportFile
-        try await self.withFiles { files throws(FileError) in
+        try await self.withFiles { files in
             try files.replace(path, with: Array(JSONLine.text(report).utf8))
         }
     }
 
     /// Takes the right to sync a folder, until the returned file is closed or the process exits.
-    func lock(_ folder: SyncedFolder) async throws(CommandError) -> any File {
-        let file = try await self.withFiles { files throws(FileError) -> (any File)? in
+    func lock(_ folder: SyncedFolder) async throws -> any File {
+        let file = try await self.withFiles { files -> (any File)? in
             let file = try files.open(self.directory(of: folder) + "/lock", .openOrCreate)
             if try file.tryLock() { return file }
             file.close()
             return nil
         }
-        guard let file else { throw .alreadySyncing(folder) }
+        guard let file else { throw CommandError.alreadySyncing(folder) }
         return file
     }
 
@@ -99,25 +99,21 @@ struct SyncRegistry: Sendable {
 
     /// Runs blocking file operations.
     func withFiles<Value: Sendable>(
-        _ work: @escaping @Sendable (any FileSystem) throws(FileError) -> Value
-    ) async throws(CommandError) -> Value {
+        _ work: @escaping @Sendable (any FileSystem) throws -> Value
+    ) async throws -> Value {
         let files = self.environment.files
-        do throws(FileError) {
-            return try await self.environment.blocking(.disk) { () throws(FileError) in
-                try work(files)
-            }
-        } catch { throw .failed("\(error)") }
+        return try await self.environment.blocking(.disk) {
+            try work(files)
+        }
     }
 
-    func read<Value: Decodable>(
-        _ type: Value.Type, _ path: String
-    ) async throws(CommandError) -> Value? {
-        let bytes = try await self.withFiles { files throws(FileError) in
+    func read<Value: Decodable>(_ type: Value.Type, _ path: String) async throws -> Value? {
+        let bytes = try await self.withFiles { files in
             try files.status(path) == nil ? nil : files.contents(of: path)
         }
         guard let bytes else { return nil }
         guard let value = JSONValue(bytes)?.decode(as: type) else {
-            throw .failed("\(path) is damaged; delete it and run the command again")
+            throw CommandError.failed("\(path) is damaged; delete it and run the command again")
         }
         return value
     }

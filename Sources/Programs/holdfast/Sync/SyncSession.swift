@@ -16,14 +16,14 @@ struct SyncSession: Codable, Sendable {
 extension SyncRegistry {
     private static let maxLabelBytes = 200
 
-    func session(of folder: SyncedFolder) async throws(CommandError) -> SyncSession? {
+    func session(of folder: SyncedFolder) async throws -> SyncSession? {
         try await self.read(SyncSession.self, self.sessionFile(of: folder))
     }
 
     /// Returns a client with the folder's session and bandwidth limits.
     func client(
         for folder: SyncedFolder, _ options: ParsedOptions, loop: (any EventLoop)? = nil
-    ) async throws(CommandError) -> FileClient {
+    ) async throws -> FileClient {
         var variables = ProgramEnvironment.variables
         if let session = try await self.session(of: folder), let token = session.token {
             (variables["HOLDFAST_TOKEN"], variables["HOLDFAST_KEY"]) = (token, nil)
@@ -42,7 +42,7 @@ extension SyncRegistry {
             $0.onWait = { _ in }
         }.client
         guard folder.isServed(by: client) else {
-            throw .failed(
+            throw CommandError.failed(
                 "\(folder.path) is synced with another server, \(folder.edges.first ?? ""); if its "
                     + "address has changed, run holdfast sync \(folder.path) \(folder.remotePath)")
         }
@@ -52,20 +52,16 @@ extension SyncRegistry {
     /// Gives a folder a new session of the user of `client`, who must be the same as before.
     func createSession(
         for folder: SyncedFolder, with client: FileClient, ca: String?
-    ) async throws(CommandError) {
-        let user = try await ClientCommand.request { () async throws(FileClientError) in
-            try await client.drives?.names().first
-        }
+    ) async throws {
+        let user = try await client.drives?.names().first
         if let old = try await self.session(of: folder)?.user, old != user {
-            throw .failed("\(folder.path): \(SyncError.otherUser(old))")
+            throw CommandError.failed("\(folder.path): \(SyncError.otherUser(old))")
         }
         let label = "sync of \(TransferText.printable(folder.path))".prefix(
             bytes: Self.maxLabelBytes)
-        let token = try await ClientCommand.request { () async throws(FileClientError) in
-            try await client.drives?.createFileSession(label: label)
-        }
+        let token = try await client.drives?.createFileSession(label: label)
         let session = SyncSession(user: user, token: token, ca: ca.map(InitCommand.absolute))
-        try await self.withFiles { files throws(FileError) in
+        try await self.withFiles { files in
             try files.makeDirectoryDurably(self.directory(of: folder))
             let root = try self.environment.openFolder(self.root)
             defer { root.close() }
@@ -76,11 +72,9 @@ extension SyncRegistry {
     }
 
     /// Replaces the revoked sessions of the folders on the server to which `login` has signed in.
-    func renewSessions(
-        with login: FileClient, ca: String?, _ options: ParsedOptions
-    ) async throws(CommandError) {
+    func renewSessions(with login: FileClient, ca: String?, _ options: ParsedOptions) async throws {
         for folder in try await self.folders() where folder.isServed(by: login) {
-            do throws(CommandError) {
+            do {
                 if try await self.session(of: folder)?.token != nil {
                     let old = try await self.client(for: folder, options)
                     defer { old.close() }
@@ -91,7 +85,7 @@ extension SyncRegistry {
                 }
                 try await self.createSession(for: folder, with: login, ca: ca)
                 _ = try await SyncControl(folder, self).send(.reload)
-            } catch { ErrorLine.note(error.description) }
+            } catch { ErrorLine.note("\(error)") }
         }
     }
 

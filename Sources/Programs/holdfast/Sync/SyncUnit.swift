@@ -12,9 +12,9 @@ struct SyncUnit {
 
     private static let systemctlTimeout: Duration = .seconds(30)
 
-    init(_ folder: SyncedFolder, _ registry: SyncRegistry) throws(CommandError) {
+    init(_ folder: SyncedFolder, _ registry: SyncRegistry) throws {
         guard let configuration = ClientSettings.configurationHome(ProgramEnvironment.variables)
-        else { throw .failed("cannot find systemd's user directory: HOME is not set") }
+        else { throw CommandError.failed("cannot find systemd's user directory: HOME is not set") }
         self.name = "holdfast-sync-\(folder.id).service"
         self.folder = folder
         self.registry = registry
@@ -24,12 +24,12 @@ struct SyncUnit {
     var path: String { self.directory + "/" + self.name }
 
     /// Writes the unit file, and starts the service now and at every login.
-    func install(_ options: ParsedOptions) async throws(CommandError) {
+    func install(_ options: ParsedOptions) async throws {
         guard let program = ProgramEnvironment.executablePath else {
-            throw .failed("cannot find the path of this program")
+            throw CommandError.failed("cannot find the path of this program")
         }
         let text = self.text(program: program, options)
-        try await self.registry.withFiles { files throws(FileError) in
+        try await self.registry.withFiles { files in
             try files.makeDirectory(self.directory)
             try files.replace(self.path, with: Array(text.utf8))
         }
@@ -40,16 +40,16 @@ struct SyncUnit {
     }
 
     /// Stops the service and deletes its unit file, if there is one.
-    func uninstall() async throws(CommandError) {
-        let exists = try await self.registry.withFiles { files throws(FileError) in
+    func uninstall() async throws {
+        let exists = try await self.registry.withFiles { files in
             try files.status(self.path) != nil
         }
         guard exists else { return }
         // Without a running systemd there is nothing to stop.
-        do throws(CommandError) { try await self.systemctl("disable", "--now", self.name) } catch {
-            ErrorLine.note(error.description)
+        do { try await self.systemctl("disable", "--now", self.name) } catch {
+            ErrorLine.note("\(error)")
         }
-        try await self.registry.withFiles { files throws(FileError) in try files.remove(self.path) }
+        try await self.registry.withFiles { files in try files.remove(self.path) }
     }
 
     private func text(program: String, _ options: ParsedOptions) -> String {
@@ -90,16 +90,13 @@ struct SyncUnit {
         return "\"" + word.unicodeScalars.map { escapes[$0] ?? String($0) }.joined() + "\""
     }
 
-    private func systemctl(_ arguments: String...) async throws(CommandError) {
+    private func systemctl(_ arguments: String...) async throws {
         let environment = self.registry.environment
         let command = ChildCommand(program: "systemctl", arguments: ["--user"] + arguments)
-        let status: ChildProcess.ExitStatus?
-        do throws(ProcessError) {
-            let process = try await environment.start(command)
-            status = await process.exitStatus(by: environment.now + Self.systemctlTimeout)
-        } catch { throw .failed("\(error)") }
+        let process = try await environment.start(command)
+        let status = await process.exitStatus(by: environment.now + Self.systemctlTimeout)
         guard status == .exited(0) else {
-            throw .failed(
+            throw CommandError.failed(
                 "systemctl \(command.arguments.joined(separator: " ")) failed: "
                     + (status?.description ?? "timed out"))
         }
