@@ -33,17 +33,13 @@ enum AuditCommand {
             let last = try SettingSources(options: options).number("last", in: 1...Int.max)
             let drives = try await ClientCommand.drives(options, environment, for: "audit")
             var left = last ?? .max
-            var isWritten = true
+            var status = ExitStatus.success
             do {
                 try await drives.audit(of: drive) { actions in
                     let shown = actions.prefix(left)
                     left -= shown.count
-                    let text =
-                        options.flag("json")
-                        ? shown.map { JSONLine.text(Line($0)) }.joined()
-                        : ListedRows.text(shown.map(AuditCommand.cells))
-                    isWritten = Terminal.write(text, to: .output)
-                    return isWritten && left > 0
+                    status = ListedRows.write(shown, options, json: Line.init, cells: Self.cells)
+                    return status == ExitStatus.success && left > 0
                 }
             } catch FileClientError.refused(let refusal, let subject)
                 where refusal.code == "no-such-file"
@@ -53,7 +49,7 @@ enum AuditCommand {
                     message: "This drive doesn't exist, or you don't have access to it")
                 throw FileClientError.refused(refusal, subject: subject)
             }
-            return isWritten ? ExitStatus.success : ExitStatus.failure
+            return status
         })
 
     private struct Line: Encodable {

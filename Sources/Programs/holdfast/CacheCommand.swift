@@ -12,16 +12,11 @@ enum CacheCommand {
     static let subcommand = Subcommand(
         name: "cache", summary: NodeCommand.subcommand.summary,
         help: """
-            Usage: holdfast cache status|purge --admin HOST:PORT,…
-                   holdfast cache set --dir DIR ID [OPTIONS]
-                   holdfast cache warm PATH [--node URL] [--quiet]
+            \(Self.verbs.usage(of: "cache"))
 
-              status  show the hit ratio and bytes served by tier of edges and cache nodes
-              purge   empty the caches of these nodes. Run it on their machine
-              set     change a cache node that holdfast node add --roles cache has created
-              warm    load a file or folder into a cache node's disk tier. It acts as a
-                      user, like holdfast get; see holdfast help connection
+            \(Self.verbs.summaries)
 
+              --admin LIST          status, purge: admin addresses, as HOST:PORT,…
               --url URL             set: the URL at which clients reach the node
               --networks LIST       set: the clients that should download through it, such
                                     as 10.1.0.0/16,2001:db8::/32, or none
@@ -33,64 +28,43 @@ enum CacheCommand {
                                     default is the one for this machine's network
 
             """,
-        verbs: Self.options.map(\.verb),
-        parser: OptionParser(
-            flags: ["quiet"],
-            values: Set(Self.options.flatMap(\.names)).subtracting(["quiet"]).sorted(),
-            operands: 1...2, operandName: "status|purge|set|warm"),
-        run: { options, environment in
-            let verb = options.operands[0]
-            try Self.check(options, for: verb)
-            switch verb {
-            case "set": return try await Self.set(options, environment)
-            case "warm": return try await CacheWarmCommand.run(options, environment)
-            case "purge": return try await Self.purge(options, environment)
-            default: return try await Self.status(options, environment)
-            }
-        })
+        verbs: Self.verbs)
 
-    /// The options of each verb.
-    private static let options: [(verb: String, names: [String])] = [
-        ("status", ["admin"]),
-        ("purge", ["admin"]),
-        ("set", ["dir", "url", "networks", "max-staleness", "forwarding"]),
-        ("warm", ["node", "quiet"] + ClientSettings.optionNames),
+    private static let verbs: [Verb] = [
+        Verb(
+            "status", "[--admin LIST]",
+            help: "show the hit ratio and bytes served by tier of edges and cache nodes",
+            run: Self.status),
+        // HOLDFAST_ADMIN lists all edges, whose caches shouldn't be emptied by accident.
+        Verb(
+            "purge", "--admin LIST",
+            help: "empty the caches of these nodes. Run it on their machine", run: Self.purge),
+        Verb(
+            "set", "ID [--dir DIR] [OPTIONS]",
+            also: "[--url URL] [--networks LIST] [--max-staleness TIME] [--forwarding on|off]",
+            help: "change a cache node that holdfast node add --roles cache has created",
+            run: Self.set),
+        Verb(
+            "warm", "PATH [--node URL] [--quiet]",
+            also: VerbSyntax.synopsis(values: ClientSettings.optionNames),
+            help: "load a file or folder into a cache node's disk tier. It acts as a user, "
+                + "like holdfast get; see holdfast help connection", run: CacheWarmCommand.run),
     ]
 
-    private static func check(_ parsed: ParsedOptions, for verb: String) throws {
-        guard let own = self.options.first(where: { $0.verb == verb }) else {
-            throw CommandError.unknownCommand(verb, of: "cache", self.options.map(\.verb))
-        }
-        for other in self.options {
-            for name in other.names where parsed.isGiven(name) && !own.names.contains(name) {
-                throw CommandError.option(name, requires: other.verb)
-            }
-        }
-    }
-
-    private static func status(
-        _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws -> Int32 {
-        let client = StatusClient(environment, loop: environment.loops[0])
-        let results = await client.views(at: try await self.addresses(options, environment))
+    private static func status(_ call: Invocation) async throws {
+        let client = StatusClient(call.environment, loop: call.environment.loops[0])
+        let results = await client.views(at: try await self.addresses(call))
         let table = CacheTable(results.compactMap { try? $0.get() })
         guard !table.isEmpty else {
             throw CommandError.failed("no edge or cache node is responding")
         }
         for line in table.lines { OutputLine.write(line) }
-        return ExitStatus.success
     }
 
-    private static func purge(
-        _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws -> Int32 {
-        // HOLDFAST_ADMIN lists all edges, whose caches shouldn't be emptied by accident.
-        guard options.isGiven("admin") else {
-            throw CommandError.usage("cache purge requires --admin")
-        }
-        let client = StatusClient(environment, loop: environment.loops[0])
+    private static func purge(_ call: Invocation) async throws {
+        let client = StatusClient(call.environment, loop: call.environment.loops[0])
         var status = ExitStatus.success
-        for address in try await self.addresses(options, environment) {
+        for address in try await self.addresses(call) {
             do throws(NodeStatusError) {
                 try await client.purgeCache(at: address)
                 OutputLine.write("purged the cache of \(address)")
@@ -104,44 +78,29 @@ enum CacheCommand {
                 status = ExitStatus.failure
             }
         }
-        return status
+        try ExitStatus.check(status)
     }
 
-    private static func addresses(
-        _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws -> [SocketAddress] {
-        guard options.operands.count == 1 else {
-            throw CommandError.usage("unexpected argument '\(options.operands[1])'")
-        }
-        let files = environment.files
-        return try await environment.blocking(.disk) {
+    private static func addresses(_ call: Invocation) async throws -> [SocketAddress] {
+        let files = call.environment.files
+        return try await call.environment.blocking(.disk) {
             try ClientSettings.adminAddresses(
-                options, variables: ProgramEnvironment.variables, files: files)
+                call.options, variables: ProgramEnvironment.variables, files: files)
         }
     }
 
-    private static func set(
-        _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws -> Int32 {
-        guard let id = options.operands.dropFirst().first.flatMap({ UInt32($0) }), id > 0 else {
-            throw CommandError.usage("cache set requires a node ID")
+    private static func set(_ call: Invocation) async throws {
+        let node = try call.node()
+        let (url, networks) = (try call.options.cacheURL(), try self.networks(call.options))
+        let seconds = try call.settings.seconds("max-staleness", in: CacheSite.stalenessSeconds)
+        let forwarding = try call.settings.isOn("forwarding")
+        let site = try await call.cluster().changeCacheSite(of: node) { site in
+            if let url { site.url = url.description }
+            if let networks { site.networks = networks }
+            if let seconds { site.maxStaleness = .seconds(seconds) }
+            if let forwarding { site.allowsForwarding = forwarding }
         }
-        let (url, networks) = (try options.cacheURL(), try self.networks(options))
-        let sources = SettingSources(options: options)
-        let seconds = try sources.seconds("max-staleness", in: CacheSite.stalenessSeconds)
-        let forwarding = try sources.isOn("forwarding")
-        let directory = try options.clusterDirectory()
-        try await ClusterOperator.run(clusterDirectory: directory, in: environment) {
-            cluster, _ in
-            let site = try await cluster.changeCacheSite(of: NodeID(id)) { site in
-                if let url { site.url = url.description }
-                if let networks { site.networks = networks }
-                if let seconds { site.maxStaleness = .seconds(seconds) }
-                if let forwarding { site.allowsForwarding = forwarding }
-            }
-            OutputLine.write("node \(id): \(site.summary)")
-        }
-        return ExitStatus.success
+        OutputLine.write("node \(node): \(site.summary)")
     }
 
     private static func networks(_ options: ParsedOptions) throws -> [IPNetwork]? {

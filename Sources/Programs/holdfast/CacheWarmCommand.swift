@@ -4,19 +4,15 @@ import Settings
 
 /// `holdfast cache warm`, which unlike the other cache commands acts as a user.
 enum CacheWarmCommand {
-    static func run(
-        _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws -> Int32 {
-        guard options.operands.count == 2 else {
-            throw CommandError.usage("cache warm requires a path")
-        }
+    static func run(_ call: Invocation) async throws {
+        let (options, environment) = (call.options, call.environment)
         let node = options.value("node").map { EdgeAddress($0) }
         if node == .some(nil) {
             throw CommandError.usage(
                 "--node: expected a cache node's URL, such as https://cache.example.com")
         }
         let client = try await ClientCommand.client(options, environment)
-        let path = try await ClientCommand.path(options.operands[1], client)
+        let path = try await ClientCommand.path(call.operands[0], client)
         guard let warming = CacheWarming(client, node: node ?? nil) else {
             throw CommandError.usage("no cache node is known for this machine; pass --node URL")
         }
@@ -34,6 +30,6 @@ enum CacheWarmCommand {
                 "could not connect to the cache node \(address); check its URL, and that it is "
                     + "running")
         }
-        return display.exitStatus
+        try ExitStatus.check(display.exitStatus)
     }
 }

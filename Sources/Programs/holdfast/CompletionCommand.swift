@@ -14,7 +14,7 @@ enum CompletionCommand {
               config.fish   holdfast completion fish | source
 
             """,
-        verbs: CompletionScript.Shell.allCases.map(\.rawValue),
+        completions: CompletionScript.Shell.allCases.map(\.rawValue),
         parser: OptionParser(operands: 1...1, operandName: "bash|zsh|fish"),
         run: { options, _ in
             guard let shell = CompletionScript.Shell(rawValue: options.operands[0]) else {
@@ -28,7 +28,8 @@ enum CompletionCommand {
                 program: "holdfast",
                 commands: Subcommand.all.map {
                     CompletionScript.Command(
-                        name: $0.name, summary: $0.summary, parser: $0.parser, verbs: $0.verbs)
+                        name: $0.name, summary: $0.summary, parser: $0.parser, verbs: $0.completions
+                    )
                 } + [help])
             return Terminal.write(script.text(for: shell), to: .output) ? 0 : 1
         })

@@ -24,13 +24,11 @@ struct DriveLinkCommand {
     private let path: String
     private let action: Action
 
-    init(_ options: ParsedOptions) throws {
-        var words = options.operands[...]
-        if words.first == "create", words.count > 1 { words.removeFirst() }
+    init(_ words: [String], _ options: ParsedOptions) throws {
         guard words.count == 1, let path = words.first else {
             throw CommandError.usage("unexpected argument '\(options.operands.last ?? "")'")
         }
-        for name in LinkOptions.names
+        for name in LinkOptions.flags + LinkOptions.values
         where options.isGiven(name) && !["list", "expires"].contains(name) {
             throw CommandError.usage(
                 "option '--\(name)' is only for links to buckets, which require an access key")
@@ -55,7 +53,7 @@ struct DriveLinkCommand {
             case .copy: ["copy"]
             case .revoke: ["revoke"]
             }
-        for name in ["list", "copy", "revoke", "change", "json", "all"] + Self.termOptions
+        for name in ["list", "copy", "revoke", "change", "json"] + Self.termOptions
         where options.isGiven(name) && !allowed.contains(name) {
             throw CommandError.usage("option '--\(name)' cannot be used with this form of link")
         }
@@ -79,7 +77,7 @@ struct DriveLinkCommand {
         case .create: return Self.write(try await drives.link(to: file, terms) + "\n")
         case .list:
             let links = try await drives.links(to: file)
-            return Self.write(options.flag("json") ? Self.json(links) : Self.text(links))
+            return ListedRows.write(links, options, json: Self.line, cells: Self.cells)
         case .copy(let id):
             guard let url = try await drives.url(ofLink: id, to: file) else {
                 return Self.notFound(id, file)
@@ -141,26 +139,20 @@ struct DriveLinkCommand {
         let problem: String?
     }
 
-    private static func json(_ links: [SharedLink]) -> String {
-        links.map {
-            JSONLine.text(
-                Line(
-                    id: $0.id, label: $0.label, created: $0.created, createdBy: $0.createdBy,
-                    expires: $0.expires, hasPassword: $0.hasPassword, role: $0.role,
-                    downloads: $0.downloads, maxDownloads: $0.maxDownloads, problem: $0.problem))
-        }.joined()
+    private static func line(_ link: SharedLink) -> Line {
+        Line(
+            id: link.id, label: link.label, created: link.created, createdBy: link.createdBy,
+            expires: link.expires, hasPassword: link.hasPassword, role: link.role,
+            downloads: link.downloads, maxDownloads: link.maxDownloads, problem: link.problem)
     }
 
-    private static func text(_ links: [SharedLink]) -> String {
-        ListedRows.text(
-            links.map { link in
-                [
-                    link.id, ListTime.text(link.created), link.createdBy,
-                    link.expires.map { "expires \(ListTime.text($0))" } ?? "no expiry",
-                    link.hasPassword ? "password" : "", Self.use(of: link), link.label,
-                    link.problem.map { "inactive: \($0)" } ?? "",
-                ].filter { !$0.isEmpty }
-            })
+    private static func cells(_ link: SharedLink) -> [String] {
+        [
+            link.id, ListTime.text(link.created), link.createdBy,
+            link.expires.map { "expires \(ListTime.text($0))" } ?? "no expiry",
+            link.hasPassword ? "password" : "", Self.use(of: link), link.label,
+            link.problem.map { "inactive: \($0)" } ?? "",
+        ].filter { !$0.isEmpty }
     }
 
     private static func use(of link: SharedLink) -> String {

@@ -1,5 +1,6 @@
 // holdfast is the one binary: it runs a node, administers a cluster, and transfers files. Start
 // with `Subcommand.all`, the table of commands; each has a file with its help, options and code.
+// One with verbs, such as `user add`, has a table with a row for each `Verb`.
 // `ClientCommand` has what the commands that talk to edges share, and `HelpTopic` has the help
 // pages that belong to no single command.
 
@@ -47,7 +48,7 @@ enum Holdfast {
                 return try await command.run(options, environment)
             } catch {
                 let error = CommandError(error)
-                ErrorLine.write(error.description)
+                if !error.description.isEmpty { ErrorLine.write(error.description) }
                 return error.exitStatus
             }
         }

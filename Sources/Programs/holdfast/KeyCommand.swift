@@ -6,27 +6,16 @@ import Primitives
 import Settings
 
 /// `holdfast key`: manages access keys and link keys. Needs the cluster's certificate authority.
-struct KeyCommand {
+enum KeyCommand {
     static let subcommand = Subcommand(
         name: "key", summary: "create, list, disable and revoke keys",
         help: """
-            Usage: holdfast key list [--json]
-                   holdfast key create OWNER [--json]
-                   holdfast key disable|enable|revoke ID
-                   holdfast key rotate-links
+            \(Self.verbs.usage(of: "key"))
 
             Manage the keys of a running cluster. Requires --dir DIR or HOLDFAST_DIR, the
             cluster directory created by holdfast init.
 
-              list          list all keys with their owner and state
-              create        create an access key with full access to OWNER's buckets and no
-                            others. The secret is shown only once
-              disable       suspend an access key; takes effect within a second
-              enable        reactivate a disabled access key
-              revoke        delete a key permanently. Links that it has signed stop working
-                            within 5 seconds
-              rotate-links  create a new link signing key. Existing links keep working until
-                            their key is revoked
+            \(Self.verbs.summaries)
 
             See also:
               holdfast help signers       add-signer, for CloudFront-style signed URLs
@@ -34,31 +23,58 @@ struct KeyCommand {
               holdfast help certificates  rotate-intermediate, and how certificates renew
 
             """,
-        verbs: KeyCommand.verbs + MasterKeyCommand.verbs,
-        parser: OptionParser(
-            flags: KeyCommand.flags + MasterKeyCommand.flags,
-            values: KeyCommand.values + MasterKeyCommand.values,
-            lists: KeyCommand.lists, operands: 1...100, operandName: "list|create|revoke|…"),
-        run: { options, environment in
-            if MasterKeyCommand.verbs.contains(options.operands[0]) {
-                for name in KeyCommand.flags + KeyCommand.values + KeyCommand.lists
-                where options.isGiven(name) {
-                    throw CommandError.usage(
-                        "option '--\(name)' cannot be used with \(options.operands[0])")
-                }
-                try await MasterKeyCommand(options).run(in: environment)
-            } else {
-                for name in MasterKeyCommand.flags + MasterKeyCommand.values
-                where options.isGiven(name) {
-                    throw CommandError.option(name, requires: "drop-master")
-                }
-                try await KeyCommand(options).run(in: environment)
-            }
-            return 0
-        })
+        verbs: Self.verbs + Self.signerVerbs + Self.certificateVerbs + MasterKeyCommand.verbs)
+
+    private static let verbs: [Verb] = [
+        Verb(
+            "list", "[--json]", also: "[--dir DIR]",
+            help: "list all keys with their owner and state"
+        ) { call in
+            Self.report(try await call.cluster().keys(), isJSON: call.options.flag("json"))
+        },
+        Verb(
+            "create", "OWNER [--json]", also: "[--dir DIR]",
+            help: "create an access key with full access to OWNER's buckets and no others. "
+                + "The secret is shown only once"
+        ) { call in
+            let owner = try Self.owner(call.operands[0])
+            let key = try await call.cluster().createAccessKey(for: owner)
+            Self.report(key, owner, isJSON: call.options.flag("json"))
+        },
+        Verb(
+            "disable", "ID", also: "[--dir DIR]",
+            help: "suspend an access key; takes effect within a second"
+        ) { try await Self.set(.disabled, $0) },
+        Verb("enable", "ID", also: "[--dir DIR]", help: "reactivate a disabled access key") {
+            try await Self.set(.active, $0)
+        },
+        Verb(
+            "revoke", "ID", also: "[--dir DIR]",
+            help: "delete a key permanently. Links that it has signed stop working within 5 "
+                + "seconds"
+        ) { call in
+            Self.report(try await call.cluster().revokeKey(call.operands[0]), call.operands[0])
+        },
+        Verb(
+            "rotate-links", also: "[--dir DIR]",
+            help: "create a new link signing key. Existing links keep working until their key "
+                + "is revoked"
+        ) { call in
+            let key = try await call.cluster().rotateLinkKey()
+            OutputLine.write("created link signing key \(key.id); existing links remain valid")
+        },
+    ]
+    private static let signerVerbs = [
+        Verb(
+            "add-signer", "FILE --owner OWNER [--dir DIR] [OPTIONS]",
+            also: "[--id ID] [--prefix NAME/]… [--sha256]", run: Self.addSigner)
+    ]
+    private static let certificateVerbs = [
+        Verb("rotate-intermediate", "[--dir DIR]", run: Self.rotateIntermediate)
+    ]
 
     static let signerHelp = """
-        Usage: holdfast key add-signer FILE --owner OWNER --dir DIR [OPTIONS]
+        \(Self.signerVerbs.usage(of: "key"))
 
         Let your application sign URLs and cookies for /BUCKET/KEY as it would for
         Amazon CloudFront. FILE is the public key in PEM: RSA with 2048 to 4096 bits, or
@@ -80,7 +96,7 @@ struct KeyCommand {
 
         """
     static let certificateHelp = """
-        Usage: holdfast key rotate-intermediate --dir DIR
+        \(Self.certificateVerbs.usage(of: "key"))
 
         The key of the cluster's root certificate stays with you, in DIR/authority. Meta
         nodes hold an intermediate, with which they certify the recorded nodes for 90
@@ -93,81 +109,40 @@ struct KeyCommand {
         to close connections that are already open.
 
         """
-    static let verbs = [
-        "list", "create", "disable", "enable", "revoke", "rotate-links", "add-signer",
-        "rotate-intermediate",
-    ]
-    static let flags = ["json", "sha256"]
-    static let values = ["dir", "owner", "id"]
-    static let lists = ["prefix"]
 
-    private enum Verb {
-        case list
-        case create(OwnerID)
-        case set(AccessKeyState, AccessKeyID)
-        case revoke(String)
-        case rotateLinks
-        case rotateIntermediate
-        case addSigner(file: String, id: String?, LinkKeyGrant)
+    private static func set(_ state: AccessKeyState, _ call: Invocation) async throws {
+        guard let id = AccessKeyID(call.operands[0]) else {
+            throw CommandError.usage("invalid access key ID '\(call.operands[0])'")
+        }
+        try await call.cluster().set(state, of: id)
+        OutputLine.write(
+            state == .active
+                ? "enabled access key \(id)"
+                : "disabled access key \(id); takes effect within a second")
     }
 
-    private let verb: Verb
-    private let directory: String
-    private let isJSON: Bool
-
-    init(_ options: ParsedOptions) throws {
-        let name = options.operands[0]
-        guard Self.verbs.contains(name) else {
-            throw CommandError.unknownCommand(name, of: "key", Self.verbs + MasterKeyCommand.verbs)
+    private static func rotateIntermediate(_ call: Invocation) async throws {
+        let (cluster, identity) = try await call.connect()
+        let authority = try OperatorAuthority(cluster, root: identity.authority)
+        for error in try await authority.rotateIntermediate() {
+            OutputLine.write("a meta node will have to fetch it from the others: \(error)")
         }
-        self.directory = try options.clusterDirectory()
-        self.isJSON = options.flag("json")
-        if self.isJSON, name != "list", name != "create" {
-            throw CommandError.option("json", requires: "list or create")
-        }
-        if name != "add-signer" {
-            for option in ["owner", "id", "prefix", "sha256"] where options.isGiven(option) {
-                throw CommandError.option(option, requires: "add-signer")
-            }
-        }
-        self.verb = try Self.verb(name, options)
+        OutputLine.write("installed a new intermediate; nodes reject the old one in a minute")
     }
 
-    private static func verb(_ name: String, _ options: ParsedOptions) throws -> Verb {
-        let words = options.operands.dropFirst()
-        let simple: [String: Verb] = [
-            "list": .list, "rotate-links": .rotateLinks, "rotate-intermediate": .rotateIntermediate,
-        ]
-        if let verb = simple[name] {
-            guard words.isEmpty else { throw CommandError.usage("key \(name) takes no arguments") }
-            return verb
+    private static func addSigner(_ call: Invocation) async throws {
+        let (options, owner) = (call.options, try call.settings.require("owner").value)
+        let grant = LinkKeyGrant(
+            owner: try Self.owner(owner), prefixes: options.repeated.map(\.value),
+            onlySHA256: options.flag("sha256"))
+        guard let grant else {
+            throw CommandError.usage(
+                "invalid --prefix: expected a bucket or folder with a trailing slash, such "
+                    + "as photos/2026/, at most \(CatalogLimits.linkKeyPrefixes) times")
         }
-        guard let word = words.first, words.count == 1 else {
-            let wanted = ["create": "OWNER", "add-signer": "FILE"][name] ?? "ID"
-            throw CommandError.usage("key \(name) requires exactly one \(wanted)")
-        }
-        switch name {
-        case "create": return .create(try Self.owner(word))
-        case "revoke": return .revoke(word)
-        case "add-signer":
-            guard let owner = options.value("owner") else {
-                throw CommandError.usage("missing option '--owner'")
-            }
-            let grant = LinkKeyGrant(
-                owner: try Self.owner(owner), prefixes: options.repeated.map(\.value),
-                onlySHA256: options.flag("sha256"))
-            guard let grant else {
-                throw CommandError.usage(
-                    "invalid --prefix: expected a bucket or folder with a trailing slash, such "
-                        + "as photos/2026/, at most \(CatalogLimits.linkKeyPrefixes) times")
-            }
-            return .addSigner(file: word, id: options.value("id"), grant)
-        default:
-            guard let id = AccessKeyID(word) else {
-                throw CommandError.usage("invalid access key ID '\(word)'")
-            }
-            return .set(name == "disable" ? .disabled : .active, id)
-        }
+        let key = try await Self.publicKey(in: call.operands[0], call)
+        let added = try await call.cluster().addSigner(key, id: options.value("id"), grant: grant)
+        OutputLine.write("added key pair \(added.id) for \(Self.scope(of: grant))")
     }
 
     private static func owner(_ text: String) throws -> OwnerID {
@@ -178,48 +153,10 @@ struct KeyCommand {
         return owner
     }
 
-    func run(in environment: RealEnvironment) async throws {
-        try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
-            cluster, identity in
-            switch self.verb {
-            case .list: self.report(try await cluster.keys())
-            case .create(let owner):
-                self.report(try await cluster.createAccessKey(for: owner), owner)
-            case .set(let state, let id):
-                try await cluster.set(state, of: id)
-                OutputLine.write(
-                    state == .active
-                        ? "enabled access key \(id)"
-                        : "disabled access key \(id); takes effect within a second")
-            case .revoke(let id): Self.report(try await cluster.revokeKey(id), id)
-            case .rotateLinks:
-                let key = try await cluster.rotateLinkKey()
-                OutputLine.write("created link signing key \(key.id); existing links remain valid")
-            case .rotateIntermediate:
-                let authority = try OperatorAuthority(cluster, root: identity.authority)
-                for error in try await authority.rotateIntermediate() {
-                    OutputLine.write("a meta node will have to fetch it from the others: \(error)")
-                }
-                OutputLine.write(
-                    "installed a new intermediate; nodes reject the old one in a minute")
-            case .addSigner(let file, let id, let grant):
-                let key = try await self.publicKey(in: file, environment)
-                let added = try await cluster.addSigner(key, id: id, grant: grant)
-                OutputLine.write("added key pair \(added.id) for \(Self.scope(of: grant))")
-            }
-        }
-    }
-
-    private func publicKey(
-        in file: String, _ environment: RealEnvironment
-    ) async throws(OperatorError) -> SignerPublicKey {
-        let files = environment.files
-        let text: String
-        do throws(FileError) {
-            text = try await environment.blocking(.disk) { () throws(FileError) in
-                String(decoding: try files.contents(of: file), as: UTF8.self)
-            }
-        } catch { throw .unreadable(path: file, "\(error)") }
+    private static func publicKey(
+        in file: String, _ call: Invocation
+    ) async throws -> SignerPublicKey {
+        let text = String(decoding: try await call.contents(of: file), as: UTF8.self)
         do throws(SignerKeyError) { return try SignerPublicKey(pem: text) } catch {
             let reason =
                 switch error {
@@ -230,7 +167,7 @@ struct KeyCommand {
                 case .unsupportedType:
                     "unsupported key type: expected RSA with 2048 to 4096 bits, or ECDSA on P-256"
                 }
-            throw .unreadable(path: file, reason)
+            throw OperatorError.unreadable(path: file, reason)
         }
     }
 }
@@ -247,10 +184,10 @@ extension KeyCommand {
         var secret: String?
     }
 
-    private func report(_ keys: ClusterOperator.Keys) {
+    private static func report(_ keys: ClusterOperator.Keys, isJSON: Bool) {
         // The key with the highest number is the newest, and signs new links.
         let signing = keys.linkKeys.compactMap { UInt32($0.id) }.max().map(String.init)
-        if self.isJSON {
+        if isJSON {
             let lines =
                 keys.accessKeys.map {
                     Line(
@@ -284,8 +221,10 @@ extension KeyCommand {
         }
     }
 
-    private func report(_ made: (id: AccessKeyID, secret: String), _ owner: OwnerID) {
-        if self.isJSON {
+    private static func report(
+        _ made: (id: AccessKeyID, secret: String), _ owner: OwnerID, isJSON: Bool
+    ) {
+        if isJSON {
             let line = Line(
                 key: made.id.text, kind: "access", owner: owner.text, secret: made.secret)
             Terminal.write(JSONLine.text(line), to: .output)

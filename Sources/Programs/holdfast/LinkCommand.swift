@@ -7,14 +7,13 @@ enum LinkCommand {
     static let subcommand = Subcommand(
         name: "link", summary: "share files with others, and see who locks them",
         help: """
-            Usage: holdfast link [create] BUCKET/KEY  create a signed URL
-                   holdfast link show URL [--json]    show its terms and whether it is valid
-                   holdfast link revoke URL           revoke it, effective within a second
-                   holdfast link revoke --all BUCKET  revoke all links to a bucket
+            \(Self.verbs.usage(of: "link"))
 
-            Anyone who has the URL can use it, at any edge, until it expires or is revoked.
+            Create a signed URL that anyone can use, until it expires or is revoked.
             For links to a drive, see holdfast help drives. To request files, use
             holdfast link FOLDER --upload [--title TEXT].
+
+            \(Self.verbs.summaries)
 
               --expires DURATION lifetime, such as 90s, 15m or 1h (default 1h, at most 7d)
               --starts DURATION  delay until the link becomes valid
@@ -29,30 +28,32 @@ enum LinkCommand {
             \(ClientCommand.optionsHelp)
 
             """,
-        verbs: ["create", "show", "revoke"],
-        parser: ClientCommand.parser(
-            flags: ["list", "prefix", "current", "all", "json"] + DriveLinkCommand.ownFlags,
-            values: ["expires", "starts", "method", "network", "max-mib", "count", "bucket"]
-                + DriveLinkCommand.ownOptions,
-            operands: 1...3, operandName: "PATH"),
-        run: { options, environment in
-            switch options.operands[0] {
-            case "show":
-                return try await LinkCommand.show(
-                    try LinkCommand.url(options), options, environment)
-            case "revoke":
-                try await LinkCommand.revoke(options, environment)
-                return 0
-            default: return try await LinkCommand.create(options, environment)
-            }
-        })
+        verbs: Self.verbs, shared: ClientSettings.optionNames)
 
-    static func create(
-        _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws -> Int32 {
+    private static let verbs: [Verb] = [
+        Verb(
+            "[create]", "BUCKET/KEY [OPTIONS]",
+            also: "[N] [--json] "
+                + VerbSyntax.synopsis(
+                    flags: LinkOptions.flags + DriveLinkCommand.ownFlags,
+                    values: LinkOptions.values + DriveLinkCommand.ownOptions)
+        ) { try ExitStatus.check(await Self.create($0)) },
+        Verb("show", "URL [--json]", help: "show a link's terms and whether it is valid") {
+            try ExitStatus.check(
+                await Self.show(Self.url($0.operands[0]), $0.options, $0.environment))
+        },
+        Verb(
+            "revoke", "URL|BUCKET [--all]",
+            help: "revoke a link, or with --all every link to BUCKET, within a second",
+            run: Self.revoke),
+    ]
+
+    static func create(_ call: Invocation) async throws -> Int32 {
+        let (options, environment) = (call.options, call.environment)
         let client = try await ClientCommand.client(options, environment)
         if let drives = client.drives {
-            return try await DriveLinkCommand(options).run(drives, options, environment)
+            return try await DriveLinkCommand(call.operands, options).run(
+                drives, options, environment)
         }
         for name in DriveLinkCommand.ownOptions + DriveLinkCommand.ownFlags
         where options.isGiven(name) {
@@ -60,10 +61,8 @@ enum LinkCommand {
                 "option '--\(name)' is only for links to drives; run holdfast login and unset "
                     + "HOLDFAST_KEY")
         }
-        for name in ["all", "json"] where options.isGiven(name) {
-            throw CommandError.option(name, requires: name == "all" ? "revoke" : "show")
-        }
-        let (wanted, count) = try LinkOptions.read(options)
+        if options.flag("json") { throw CommandError.option("json", requires: "show") }
+        let (wanted, count) = try LinkOptions.read(call.operands, options)
         let links =
             if let count {
                 try await client.links.create(wanted, count: count)
@@ -99,17 +98,7 @@ enum LinkCommand {
     }
 
     /// Parses the URL operand of `show` or `revoke`.
-    static func url(_ options: ParsedOptions) throws -> GivenURL {
-        let verb = options.operands[0]
-        guard options.operands.count == 2 else {
-            throw CommandError.usage("link \(verb) requires exactly one URL")
-        }
-        for name in LinkOptions.names + DriveLinkCommand.ownOptions
-            + DriveLinkCommand.ownFlags
-        where options.isGiven(name) {
-            throw CommandError.usage("option '--\(name)' cannot be used with \(verb)")
-        }
-        let text = options.operands[1]
+    static func url(_ text: String) throws -> GivenURL {
         if let signed = CloudFrontURL(text) { return .signed(signed) }
         do throws(LinkURL.Failure) { return .own(try LinkURL(text)) } catch {
             guard text.contains("/s/") else { throw CommandError.usage("\(error)") }
@@ -119,10 +108,10 @@ enum LinkCommand {
         }
     }
 
-    static func revoke(_ options: ParsedOptions, _ environment: RealEnvironment) async throws {
-        if options.isGiven("json") { throw CommandError.option("json", requires: "show") }
+    static func revoke(_ call: Invocation) async throws {
+        let (options, environment) = (call.options, call.environment)
         guard options.flag("all") else {
-            let url = try Self.url(options)
+            let url = try Self.url(call.operands[0])
             let links = try await Self.ownedLinks(options, environment)
             switch url {
             case .own(let url): try await links.revoke(url)
@@ -131,10 +120,7 @@ enum LinkCommand {
             Terminal.write("link revoked; takes effect within a second\n", to: .output)
             return
         }
-        guard options.operands.count == 2 else {
-            throw CommandError.usage("link revoke --all requires exactly one BUCKET")
-        }
-        let path = try ClientCommand.path(options.operands[1])
+        let path = try ClientCommand.path(call.operands[0])
         guard path.isBucket else {
             throw CommandError.usage("\(path) is not a bucket; --all applies to a whole bucket")
         }
@@ -171,7 +157,6 @@ enum LinkCommand {
     static func show(
         _ url: GivenURL, _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws -> Int32 {
-        if options.isGiven("all") { throw CommandError.option("all", requires: "revoke") }
         let now = environment.wallClock
         let client = try await ClientCommand.client(options, environment) {
             // The signature covers the host, so only the edge in the URL can verify it.
@@ -234,14 +219,12 @@ enum LinkOptions {
     private static let methods = ["GET", "HEAD", "PUT", "DELETE"]
     private static let bodyMebibytesRange = 1...4_194_304
     /// The options of `create`.
-    static let names = [
-        "list", "prefix", "current", "expires", "starts", "method", "network", "max-mib", "count",
-        "bucket",
-    ]
+    static let flags = ["list", "prefix", "current"]
+    static let values = ["expires", "starts", "method", "network", "max-mib", "count", "bucket"]
 
     /// Returns the link's terms, and the number of links if more than one was requested.
-    static func read(_ options: ParsedOptions) throws -> (LinkTerms, Int?) {
-        let (path, count) = try Self.target(options)
+    static func read(_ words: [String], _ options: ParsedOptions) throws -> (LinkTerms, Int?) {
+        let (path, count) = try Self.target(words, options)
         var wanted = LinkTerms(path, expiresInSeconds: Self.defaultExpirySeconds)
         let sources = SettingSources(options: options)
         if let seconds = try sources.seconds("expires", in: LinkTerms.expiresRange) {
@@ -269,9 +252,9 @@ enum LinkOptions {
         return (wanted, count)
     }
 
-    private static func target(_ options: ParsedOptions) throws -> (RemotePath, Int?) {
-        var words = options.operands[...]
-        if words.first == "create", words.count > 1 { words.removeFirst() }
+    private static func target(
+        _ words: [String], _ options: ParsedOptions
+    ) throws -> (RemotePath, Int?) {
         guard options.flag("list") else {
             guard words.count == 1, let word = words.first else {
                 throw CommandError.usage("unexpected argument '\(options.operands.last ?? "")'")

@@ -29,8 +29,7 @@ enum LocksCommand {
                 throw CommandError.usage("option '--json' cannot be used with '--break'")
             }
             let drives = try await ClientCommand.drives(options, environment, for: "locks")
-            let text = try await LocksCommand.run(options, drives)
-            return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+            return try await Self.run(options, drives)
         })
 
     private struct Line: Encodable {
@@ -40,21 +39,19 @@ enum LocksCommand {
         let expires: String
     }
 
-    /// Returns the command's output.
-    private static func run(
-        _ options: ParsedOptions, _ drives: DriveClient
-    ) async throws(FileClientError) -> String {
+    private static func run(_ options: ParsedOptions, _ drives: DriveClient) async throws -> Int32 {
         var lines: [Line] = []
         for lock in try await drives.locks(of: drives.file(named: options.operands[0])) {
             let path = try await drives.existing(lock.fileID).path
             if options.flag("break") { try await drives.release(lock, at: path) }
             lines.append(Line(id: lock.id, path: path, user: lock.user, expires: lock.expires))
         }
-        if options.flag("json") { return lines.map { JSONLine.text($0) }.joined() }
         guard options.flag("break") else {
-            return ListedRows.text(lines.map { [ListTime.text($0.expires), $0.user, $0.path] })
+            return ListedRows.write(lines, options, json: \.self) {
+                [ListTime.text($0.expires), $0.user, $0.path]
+            }
         }
-        return lines.map { TransferText.printable("unlocked \($0.path) (\($0.user))") + "\n" }
-            .joined()
+        for line in lines { try OutputLine.report("unlocked \(line.path) (\(line.user))") }
+        return ExitStatus.success
     }
 }

@@ -19,7 +19,7 @@ enum LogLevelCommand {
               --config FILE   read settings from FILE (or HOLDFAST_CONFIG)
 
             """,
-        verbs: LogLevel.allCases.map(\.name),
+        completions: LogLevel.allCases.map(\.name),
         parser: OptionParser(
             values: ["dir", "admin", "config"], operands: 0...1, operandName: "LEVEL"),
         run: { options, environment in

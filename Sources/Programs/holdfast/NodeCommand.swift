@@ -1,22 +1,155 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import FileClient
+import Gateway
+import IORuntime
+import Node
+import Primitives
 import Settings
+import Signing
 
-/// `holdfast node`: manages the membership of a running cluster.
+/// `holdfast node`: manages the nodes of a running cluster. Needs its certificate authority.
 enum NodeCommand {
     static let subcommand = Subcommand(
         name: "node", summary: "add, remove and upgrade nodes; manage their caches",
-        help: MembershipCommand.help, verbs: MembershipCommand.verbs,
-        parser: OptionParser(
-            flags: MembershipCommand.flags, values: MembershipCommand.values + ["admin"],
-            operands: 1...2,
-            operandName: MembershipCommand.verbs.joined(separator: "|")),
-        run: { options, environment in
-            if options.operands[0] == "ok-to-stop" {
-                try await StatusCommand.checkStop(options, environment)
-            } else if options.isGiven("admin") {
-                throw CommandError.option("admin", requires: "ok-to-stop")
-            } else {
-                try await MembershipCommand(options).run(in: environment)
+        help: """
+            \(Self.verbs.usage(of: "node"))
+
+            Manage the nodes of the running cluster in DIR, and update DIR/env.
+
+            \(Self.verbs.summaries)
+
+              --zone ZONE      add: the failure domain (default: the zone with the fewest
+                               nodes, or a new one if every node has its own)
+              --expires TIME   add: how long the token works (default 15m, at most 7d)
+              --roles LIST     add: any of meta,store,edge (default: all three), or cache
+              --url URL        add: the URL of a cache node; see holdfast help cache
+              --force          drain: proceed even if fewer than three nodes would remain
+              --lost           remove: skip the drain, because the node is permanently gone
+              --accept-loss N  remove: accept losing the last copy of exactly N chunks
+
+            """,
+        verbs: Self.verbs)
+
+    private static let verbs: [Verb] = [
+        Verb(
+            "list", "[--dir DIR]",
+            help: "list the nodes, their states and roles, and where they vote"
+        ) { call in
+            let cluster = try await call.cluster()
+            for member in try await cluster.memberships() { OutputLine.write(member.description) }
+            try await Self.updateDirectory(removed: cluster.removedNodes, call)
+        },
+        Verb(
+            "add", "[--dir DIR] [OPTIONS]",
+            also: "[--zone ZONE] [--expires TIME] [--roles LIST] [--url URL]",
+            help: "print the command with which one new node can join. It becomes a voter if "
+                + "a group needs one", run: Self.add),
+        Verb(
+            "drain", "ID [--dir DIR] [OPTIONS]", also: "[--force]",
+            help: "move the node's votes and chunks away while it serves, and wait", run: Self.drain
+        ),
+        Verb("undrain", "ID [--dir DIR] [OPTIONS]", help: "cancel a drain") { call in
+            let node = try call.node()
+            try await call.cluster().undrain(node)
+            OutputLine.write("node \(node) is active again")
+        },
+        Verb(
+            "remove", "ID [--dir DIR] [OPTIONS]", also: "[--lost] [--accept-loss N]",
+            help: "remove a node permanently and revoke its certificate", run: Self.remove),
+        Verb(
+            "ok-to-stop", "ID [--dir DIR] [OPTIONS]", also: "[--admin LIST]",
+            help: "exit with 1 if stopping the node now would make data unavailable",
+            run: StatusCommand.checkStop),
+    ]
+
+    private static let defaultTokenSeconds: Int64 = 900
+    private static let tokenSecondsRange: ClosedRange<Int64> = 1...7 * 86_400
+    /// How long the command waits for a drain. The drain continues after that.
+    private static let drainTimeout: Duration = .seconds(600)
+
+    private static func add(_ call: Invocation) async throws {
+        let options = call.options
+        let names = options.value("roles")?.splitBytes(separator: ",")
+        guard let roles = names.map({ NodeRoles(names: $0) }) ?? NodeRoles.all else {
+            throw CommandError.usage("--roles must list any of meta, store and edge, or be cache")
+        }
+        let url = try options.cacheURL()
+        if url != nil, roles != .cache {
+            throw CommandError.option("url", requires: "add --roles cache")
+        }
+        if url == nil, roles == .cache { throw CommandError.usage("--roles cache requires --url") }
+        let zone = options.value("zone")
+        if let zone,
+            !(1...NewCluster.zoneLimitBytes).contains(zone.utf8.count)
+                || zone.contains(where: \.isWhitespace)
+        {
+            throw CommandError.usage(
+                "--zone must be one word of at most \(NewCluster.zoneLimitBytes) bytes")
+        }
+        let seconds =
+            try call.settings.seconds("expires", in: Self.tokenSecondsRange)
+            ?? Self.defaultTokenSeconds
+        let (cluster, identity) = try await call.connect()
+        let authority = try OperatorAuthority(cluster, root: identity.authority)
+        let token = try await authority.invite(
+            roles: roles, zone: zone, url: url, lifetime: .seconds(seconds))
+        let span = TransferText.span(seconds: UInt64(seconds))
+        Terminal.write(
+            "To add node \(token.node), run this on its machine within \(span):\n", to: .errors)
+        OutputLine.write("holdfast server --data DIR --join \(token.text)")
+    }
+
+    private static func remove(_ call: Invocation) async throws {
+        let node = try call.node()
+        let loss = try call.settings.number("accept-loss", in: 0...Int.max) ?? 0
+        let cluster = try await call.cluster()
+        try await cluster.remove(node, isLost: call.options.flag("lost"), acceptedLoss: loss)
+        OutputLine.write("removed node \(node) and revoked its certificate")
+        if cluster.cluster.nodes.contains(where: { $0.id == node && $0.roles.contains(.meta) }) {
+            OutputLine.write(
+                "it had the intermediate's key; unless its disk is destroyed, run "
+                    + "`holdfast key rotate-intermediate`")
+        }
+        try await Self.updateDirectory(removed: cluster.removedNodes.union([node]), call)
+    }
+
+    /// Updates the node addresses in the cluster's `env` file, and marks the directories of removed
+    /// nodes, so that `cluster/up` doesn't start them.
+    private static func updateDirectory(removed: Set<NodeID>, _ call: Invocation) async throws {
+        ProgramEnvironment.keepNewFilesPrivate()
+        let (directory, files) = (try call.options.clusterDirectory(), call.environment.files)
+        try await call.environment.blocking(.disk) { () throws(OperatorError) in
+            try ShellVariables.update(clusterDirectory: directory, without: removed, files)
+            do throws(FileError) {
+                let path = ShellVariables.path(in: directory)
+                if try files.status(path) != nil {
+                    try ProgramEnvironment.giveToDirectoryOwner(path)
+                }
+            } catch { throw .unreadable(path: directory, "\(error)") }
+            for node in removed {
+                let path = "\(directory)/node-\(node)"
+                do throws(FileError) {
+                    guard try files.status(path) != nil, try files.status(path + "/removed") == nil
+                    else { continue }
+                    try files.replace(path + "/removed", with: [])
+                } catch { throw .refused("cannot mark \(path) as removed: \(error)") }
             }
-            return 0
-        })
+        }
+    }
+
+    private static func drain(_ call: Invocation) async throws {
+        let (node, cluster) = (try call.node(), try await call.cluster())
+        try await cluster.beginDrain(of: node, force: call.options.flag("force"))
+        let isDone = try await cluster.awaitDrain(
+            of: node, by: call.environment.now + Self.drainTimeout
+        ) { OutputLine.write("node \(node) \($0)") }
+        guard isDone else {
+            throw CommandError.failed(
+                "timed out; node \(node) is still draining, see `holdfast node list` and "
+                    + "`holdfast layout show`")
+        }
+        OutputLine.write("node \(node) is drained and can be removed")
+    }
 }

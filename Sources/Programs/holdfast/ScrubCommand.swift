@@ -9,7 +9,7 @@ enum ScrubCommand {
     static let subcommand = Subcommand(
         name: "scrub", summary: VerifyCommand.subcommand.summary,
         help: """
-            Usage: holdfast scrub [status] [--node ID] [--dir DIR]
+            \(Self.verbs.usage(of: "scrub"))
 
             Read every chunk on every store from its disk and verify its checksums, at up to
             --repair-rate-mib. Bad chunks are repaired from other copies. The command shows
@@ -19,39 +19,37 @@ enum ScrubCommand {
 
             Each store also scrubs slowly by itself, every --scrub-interval (7 days).
 
-              status      only show each store's running and last scrub
+            \(Self.verbs.summaries)
 
               --node ID   only this store
               --dir DIR   the cluster's directory, if it isn't the default
 
             """,
-        verbs: ["status"],
-        parser: OptionParser(values: ["dir", "node"], operands: 0...1, operandName: "status"),
-        run: { options, environment in
-            if let verb = options.operands.first, verb != "status" {
-                throw CommandError.unknownCommand(verb, of: "scrub", ["status"])
-            }
-            let node = try SettingSources(options: options).number("node", in: 1...Int(Int32.max))
-                .map { NodeID(UInt32($0)) }
-            let (directory, starts) = (try options.clusterDirectory(), options.operands.isEmpty)
-            var reports: [Scrubs.Report] = []
-            try await ClusterOperator.run(clusterDirectory: directory, in: environment) {
-                cluster, _ in
-                let scrubs = try await Scrubs(of: cluster, node: node)
-                reports = starts ? await Self.run(scrubs) : await scrubs.reports()
-            }
-            for report in reports { OutputLine.write(report.description) }
-            if let silent = reports.first(where: { $0.status == nil }) {
-                throw CommandError.failed(
-                    "node \(silent.node) isn't responding; see `holdfast status`")
-            }
-            guard starts, let bad = reports.first(where: { $0.status?.last?.badChunks != 0 })
-            else { return ExitStatus.success }
+        verbs: Self.verbs)
+
+    private static let verbs: [Verb] = [
+        Verb("", "[--node ID] [--dir DIR]") { try await Self.scrub($0, starts: true) },
+        Verb(
+            "status", "[--node ID] [--dir DIR]",
+            help: "only show each store's running and last scrub"
+        ) { try await Self.scrub($0, starts: false) },
+    ]
+
+    private static func scrub(_ call: Invocation, starts: Bool) async throws {
+        let node = try call.settings.number("node", in: 1...Int(Int32.max))
+        let scrubs = try await Scrubs(of: call.cluster(), node: node.map { NodeID(UInt32($0)) })
+        let reports = starts ? await Self.run(scrubs) : await scrubs.reports()
+        for report in reports { OutputLine.write(report.description) }
+        if let silent = reports.first(where: { $0.status == nil }) {
             throw CommandError.failed(
-                "node \(bad.node) had bad chunks, and repairs them if another copy is intact. "
-                    + "Check its disk, and scrub again once no copies are missing"
-            )
-        })
+                "node \(silent.node) isn't responding; see `holdfast status`")
+        }
+        guard starts, let bad = reports.first(where: { $0.status?.last?.badChunks != 0 })
+        else { return }
+        throw CommandError.failed(
+            "node \(bad.node) had bad chunks, and repairs them if another copy is intact. "
+                + "Check its disk, and scrub again once no copies are missing")
+    }
 
     /// Shows the progress on one line of a terminal, and otherwise with a line for each percent.
     private static func run(_ scrubs: Scrubs) async -> [Scrubs.Report] {

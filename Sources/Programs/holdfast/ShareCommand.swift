@@ -51,12 +51,12 @@ struct ShareCommand {
     }
 
     private let action: Action
-    private let isJSON: Bool
+    private let options: ParsedOptions
 
     private static let expiresSecondsRange: ClosedRange<Int64> = 1...(3_650 * 86_400)
 
     init(_ options: ParsedOptions, now: Timestamp) throws {
-        self.isJSON = options.flag("json")
+        self.options = options
         let given = ["with", "revoke", "with-me", "by-me"].filter { options.isGiven($0) }
         guard given.count < 2 else {
             throw CommandError.usage(
@@ -83,7 +83,7 @@ struct ShareCommand {
         guard let path = options.operands.first else {
             throw CommandError.usage("missing argument PATH; or pass --with-me or --by-me")
         }
-        if self.isJSON, let option = given.first {
+        if options.flag("json"), let option = given.first {
             throw CommandError.usage("option '--json' cannot be used with --\(option)")
         }
         if let user = options.value("with") {
@@ -159,7 +159,7 @@ struct ShareCommand {
         return Self.say("\(isAccepted ? "Accepted" : "Declined") \(file.name)")
     }
 
-    static func say(_ text: String) -> Int32 {
+    private static func say(_ text: String) -> Int32 {
         Terminal.write(TransferText.printable(text) + "\n", to: .output)
             ? ExitStatus.success : ExitStatus.failure
     }
@@ -186,7 +186,7 @@ struct ShareCommand {
                 user: $0.user, role: $0.role, path: $0.shared.path, granted: $0.granted,
                 grantedBy: $0.grantedBy, expires: $0.expires)
         }
-        return self.write(lines) { line in
+        return ListedRows.write(lines, self.options, json: \.self) { line in
             guard let path = line.path, let granted = line.granted else {
                 return [line.user, line.role]
             }
@@ -214,7 +214,7 @@ struct ShareCommand {
                 isFolder: $0.file.isFolder, role: $0.role, shared: $0.shared,
                 sharedBy: $0.sharedBy, team: $0.team, state: $0.state)
         }
-        return self.write(lines) { line in
+        return ListedRows.write(lines, self.options, json: \.self) { line in
             [
                 line.sharedBy, line.role, ListTime.text(line.shared), line.path,
                 line.name + (line.isFolder ? "/" : "")
@@ -222,12 +222,5 @@ struct ShareCommand {
                     + (line.state == "accepted" ? "" : " (\(line.state))"),
             ]
         }
-    }
-
-    private func write<Line: Encodable>(_ lines: [Line], _ cells: (Line) -> [String]) -> Int32 {
-        let text =
-            self.isJSON
-            ? lines.map { JSONLine.text($0) }.joined() : ListedRows.text(lines.map(cells))
-        return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 }

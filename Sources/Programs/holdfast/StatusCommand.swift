@@ -1,6 +1,7 @@
 import FileClient
 import Health
 import IORuntime
+import Primitives
 import Settings
 
 enum StatusCommand {
@@ -32,11 +33,9 @@ enum StatusCommand {
         })
 
     /// Runs `holdfast node ok-to-stop ID`.
-    static func checkStop(_ options: ParsedOptions, _ environment: RealEnvironment) async throws {
-        guard options.operands.count == 2, let node = UInt32(options.operands[1]) else {
-            throw CommandError.usage("node ok-to-stop requires a node ID")
-        }
-        let status = try await Self.fetch(options, environment)
+    static func checkStop(_ call: Invocation) async throws {
+        let node = try call.node().rawValue
+        let status = try await Self.fetch(call.options, call.environment)
         guard
             status.nodes.contains(where: { $0.id == node })
                 || status.caches.contains(where: { $0.node == node })

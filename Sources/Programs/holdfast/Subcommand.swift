@@ -9,8 +9,8 @@ struct Subcommand: Sendable {
     let summary: String
     /// The help page, at most 24 lines of 80 columns.
     let help: String
-    /// The subcommands that can follow the name, if any.
-    var verbs: [String] = []
+    /// The words that shells complete after the name.
+    var completions: [String] = []
     let parser: OptionParser
     /// The number of event loops, each with its own thread.
     var loopCount: @Sendable (ParsedOptions) -> Int = { _ in 1 }
@@ -63,6 +63,29 @@ struct Subcommand: Sendable {
     ]
 }
 
+extension Subcommand {
+    /// Declares a subcommand that consists of verbs.
+    ///
+    /// - Parameter shared: Options with a value that all verbs accept. One that some verbs declare
+    ///   is accepted only by those.
+    init(
+        name: String, summary: String, help: String, verbs: [Verb], shared: [String] = [],
+        loopCount: Int = 1
+    ) {
+        self.init(
+            name: name, summary: summary, help: help, completions: verbs.names,
+            parser: verbs.parser(shared: shared), loopCount: { _ in loopCount },
+            run: { options, environment in
+                let (verb, operands) = try verbs.select(options, of: name)
+                try await verb.run(
+                    Invocation(
+                        command: name, operands: operands, options: options,
+                        environment: environment))
+                return ExitStatus.success
+            })
+    }
+}
+
 /// The exit statuses. Scripts depend on them, so they must not change.
 enum ExitStatus {
     static let success: Int32 = 0
@@ -74,6 +97,11 @@ enum ExitStatus {
     static let denied: Int32 = 5
     /// No edge is reachable. The command may succeed later.
     static let unavailable: Int32 = 6
+
+    /// Stops the command without a further message, unless `status` is success.
+    static func check(_ status: Int32) throws {
+        if status != Self.success { throw CommandError("", status: status) }
+    }
 
     /// Returns the status after a transfer of many files.
     ///
@@ -104,6 +132,7 @@ enum ExitStatus {
 
 /// How a command failed: its message and its exit status.
 struct CommandError: Error, CustomStringConvertible {
+    /// Empty if the failure has already been reported.
     let description: String
     let exitStatus: Int32
 
@@ -143,6 +172,12 @@ struct CommandError: Error, CustomStringConvertible {
 enum OutputLine {
     /// Writes a line to standard output unchanged. The caller escapes text that users control.
     static func write(_ text: String) { Terminal.write(text + "\n", to: .output) }
+
+    /// Writes a line with its control characters escaped, and fails if the output is closed.
+    static func report(_ text: String) throws {
+        let isWritten = Terminal.write(TransferText.printable(text) + "\n", to: .output)
+        try ExitStatus.check(isWritten ? ExitStatus.success : ExitStatus.failure)
+    }
 }
 
 enum ErrorLine {

@@ -8,28 +8,15 @@ import Primitives
 import Settings
 
 /// `holdfast user`: manages users. Needs the cluster's certificate authority.
-struct UserCommand {
+enum UserCommand {
     static let subcommand = Subcommand(
         name: "user", summary: UserCommand.summary,
         help: """
-            Usage: holdfast user add NAME [--administrator] [--quota SIZE] [--adopt]
-                   holdfast user add|edit NAME [--display-name TEXT] [--email ADDRESS]
-                   holdfast user list [--json]
-                   holdfast user promote|demote|disable|enable|invite|reset NAME
-                   holdfast user reset-two-factor|allow-buckets|deny-buckets NAME
-                   holdfast user quota NAME --quota SIZE|none
-                   holdfast user remove NAME --transfer-to OTHER|nobody [--yes]
-                   holdfast user policy [--directory on|off] [--require-two-factor on|off]
+            \(Self.verbs.usage(of: "user"))
 
             Manage the users of a running cluster. Requires --dir DIR or HOLDFAST_DIR.
 
-              add      create a user and their drive; NAME is 3 to 40 of a-z, 0-9, . and -
-              promote  make a user an administrator, who can manage other users
-              disable  suspend a user's sign-in, sessions, access keys and links
-              reset    set a new password, and revoke all sessions and access keys
-              invite   like reset, but print a link where the user sets their own password
-              remove   delete a user permanently; their drive goes to OTHER, or is deleted
-              policy   show or change the rules for all users
+            \(Self.verbs.summaries)
 
               --password-file FILE  read the password from FILE (default: generate one)
               --email ADDRESS       an address with which the user can sign in and be found
@@ -37,122 +24,132 @@ struct UserCommand {
               --adopt               take over the existing access keys and buckets of NAME
 
             """,
-        verbs: UserCommand.verbs,
-        parser: OptionParser(
-            flags: ["administrator", "adopt", "json", "yes"],
-            values: [
-                "dir", "password-file", "quota", "transfer-to", "display-name", "email",
-                "directory",
-                "require-two-factor",
-            ],
-            operands: 1...2, operandName: UserCommand.verbs.joined(separator: "|") + " NAME"),
-        run: { options, environment in
-            try await UserCommand(options).run(in: environment)
-            return 0
-        })
+        verbs: Self.verbs, shared: ["dir"])
+
+    private static let verbs: [Verb] = [
+        Verb(
+            "add", "NAME [--administrator] [--display-name TEXT] [OPTIONS]",
+            also: "[--email ADDRESS] [--quota SIZE] [--adopt] [--password-file FILE]",
+            help: "create a user and their drive; NAME is 3 to 40 of a-z, 0-9, . and -",
+            run: Self.add),
+        Verb("edit", "NAME [--display-name TEXT] [--email ADDRESS]", run: Self.edit),
+        Verb("list", "[--json]", run: Self.list),
+        Verb("promote", "NAME", help: "make a user an administrator, who can manage other users") {
+            try await Self.change($0) { $0.isAdministrator = true }
+        },
+        Verb("demote", "NAME") { try await Self.change($0) { $0.isAdministrator = false } },
+        Verb("disable", "NAME", help: "suspend a user's sign-in, sessions, access keys and links") {
+            try await Self.change($0) { $0.isDisabled = true }
+        },
+        Verb("enable", "NAME") { try await Self.change($0) { $0.isDisabled = false } },
+        Verb(
+            "reset", "NAME", also: "[--password-file FILE]",
+            help: "set a new password, and revoke all sessions and access keys", run: Self.reset),
+        Verb(
+            "invite", "NAME",
+            help: "like reset, but print a link where the user sets their own password",
+            run: Self.invite),
+        Verb("reset-two-factor", "NAME", run: Self.resetTwoFactor),
+        Verb("allow-buckets", "NAME") { try await Self.change($0) { $0.mayCreateBuckets = true } },
+        Verb("deny-buckets", "NAME") { try await Self.change($0) { $0.mayCreateBuckets = false } },
+        Verb("quota", "NAME --quota SIZE|none", run: Self.setQuota),
+        Verb(
+            "remove", "NAME --transfer-to OTHER|nobody [--yes]",
+            help: "delete a user permanently; their drive goes to OTHER, or is deleted",
+            run: Self.remove),
+        Verb(
+            "policy", "[--directory on|off] [--require-two-factor on|off]",
+            help: "show or change the rules for all users", run: Self.policy),
+    ]
 
     /// The summary of `user`, `team` and `audit`, which share a row in the command list.
     static let summary = "manage users and teams, and show the audit log"
 
-    static let verbs = [
-        "add", "list", "promote", "demote", "disable", "enable", "invite", "reset", "quota",
-        "remove", "allow-buckets", "deny-buckets", "edit", "reset-two-factor", "policy",
-    ]
-
-    private enum Verb {
-        case list
-        case add(Accounts.NewUser)
-        case change(UserName, UserChanges)
-        case invite(UserName)
-        case reset(UserName)
-        case resetTwoFactor(UserName)
-        case policy(ChangeAccountPolicy)
-        case quota(UserName, bytes: UInt64?)
-        case remove(UserName, heir: UserName?)
+    private static func add(_ call: Invocation) async throws {
+        var user = Accounts.NewUser(try Self.name(call.operands[0]))
+        user.isAdministrator = call.options.flag("administrator")
+        user.quotaBytes = try Self.quota(call.options)
+        user.adoptsOwner = call.options.flag("adopt")
+        user.changes = try Self.profile(call.options)
+        let password = try await Self.password(call)
+        user.password = password
+        _ = try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+            try await accounts.create(user, by: .clusterOperator, deadline: deadline)
+        }
+        if !call.options.isGiven("password-file") { OutputLine.write(password) }
     }
 
-    private let verb: Verb
-    private let directory: String
-    private let passwordFile: String?
-    private let isJSON: Bool
-
-    init(_ options: ParsedOptions) throws {
-        let name = options.operands[0]
-        self.directory = try options.clusterDirectory()
-        self.isJSON = options.flag("json")
-        self.passwordFile = options.value("password-file")
-        for (option, verbs) in [
-            ("json", ["list"]), ("administrator", ["add"]), ("adopt", ["add"]),
-            ("quota", ["add", "quota"]),
-            ("password-file", ["add", "reset"]), ("transfer-to", ["remove"]), ("yes", ["remove"]),
-            ("display-name", ["add", "edit"]), ("email", ["add", "edit"]),
-            ("directory", ["policy"]), ("require-two-factor", ["policy"]),
-        ] where options.isGiven(option) && !verbs.contains(name) {
-            throw CommandError.option(option, requires: verbs.joined(separator: " or "))
+    private static func edit(_ call: Invocation) async throws {
+        let changes = try Self.profile(call.options)
+        guard changes != UserChanges() else {
+            throw CommandError.usage("user edit requires --display-name or --email")
         }
-        self.verb = try Self.verb(name, options)
+        try await Self.change(call) { $0 = changes }
     }
 
-    private static func verb(_ name: String, _ options: ParsedOptions) throws -> Verb {
-        if ["list", "policy"].contains(name), options.operands.count > 1 {
-            throw CommandError.usage("user \(name) takes no arguments")
+    private static func change(
+        _ call: Invocation, _ edit: (inout UserChanges) -> Void
+    ) async throws {
+        let name = try Self.name(call.operands[0])
+        var changes = UserChanges()
+        edit(&changes)
+        _ = try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+            try await accounts.change(name, changes, by: .clusterOperator, deadline: deadline)
         }
-        switch name {
-        case "list": return .list
-        case "policy":
-            return .policy(
-                ChangeAccountPolicy(
-                    hasDirectory: try Self.isOn("directory", options),
-                    requiresTwoFactor: try Self.isOn("require-two-factor", options)))
-        case "edit":
-            let changes = try Self.profile(options)
-            guard changes != UserChanges() else {
-                throw CommandError.usage("user edit requires --display-name or --email")
+    }
+
+    private static func reset(_ call: Invocation) async throws {
+        let (name, password) = (try Self.name(call.operands[0]), try await Self.password(call))
+        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+            try await accounts.setPassword(
+                password, of: name, by: .clusterOperator, deadline: deadline)
+        }
+        if !call.options.isGiven("password-file") { OutputLine.write(password) }
+    }
+
+    private static func invite(_ call: Invocation) async throws {
+        let (name, cluster) = (try Self.name(call.operands[0]), try await call.cluster())
+        let edge = try await cluster.edgeURL() ?? ""
+        let secret = try await cluster.withAccounts { accounts, deadline throws(AccountError) in
+            try await accounts.invite(name, by: .clusterOperator, deadline: deadline)
+        }
+        OutputLine.write("\(edge)/ui/#/invitation/\(name)/\(secret.text)")
+    }
+
+    private static func resetTwoFactor(_ call: Invocation) async throws {
+        let name = try Self.name(call.operands[0])
+        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+            try await accounts.removeTwoFactor(of: name, by: .clusterOperator, deadline: deadline)
+        }
+    }
+
+    private static func setQuota(_ call: Invocation) async throws {
+        let (name, bytes) = (try Self.name(call.operands[0]), try Self.quota(call.options))
+        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+            try await accounts.setQuota(bytes, of: name, by: .clusterOperator, deadline: deadline)
+        }
+    }
+
+    private static func remove(_ call: Invocation) async throws {
+        let (name, heir) = (try Self.name(call.operands[0]), try Self.heir(call).map(Self.name))
+        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+            try await accounts.remove(name, heir: heir, by: .clusterOperator, deadline: deadline)
+        }
+    }
+
+    private static func policy(_ call: Invocation) async throws {
+        let change = ChangeAccountPolicy(
+            hasDirectory: try call.settings.isOn("directory"),
+            requiresTwoFactor: try call.settings.isOn("require-two-factor"))
+        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+            if change.hasDirectory != nil || change.requiresTwoFactor != nil {
+                try await accounts.changePolicy(change, by: .clusterOperator, deadline: deadline)
             }
-            return .change(try Self.user(options), changes)
-        case "reset-two-factor": return .resetTwoFactor(try Self.user(options))
-        case "add":
-            var user = Accounts.NewUser(try Self.user(options))
-            user.isAdministrator = options.flag("administrator")
-            user.quotaBytes = try Self.quota(options)
-            user.adoptsOwner = options.flag("adopt")
-            user.changes = try Self.profile(options)
-            return .add(user)
-        case "promote", "demote":
-            var changes = UserChanges()
-            changes.isAdministrator = name == "promote"
-            return .change(try Self.user(options), changes)
-        case "disable", "enable":
-            var changes = UserChanges()
-            changes.isDisabled = name == "disable"
-            return .change(try Self.user(options), changes)
-        case "allow-buckets", "deny-buckets":
-            var changes = UserChanges()
-            changes.mayCreateBuckets = name == "allow-buckets"
-            return .change(try Self.user(options), changes)
-        case "invite": return .invite(try Self.user(options))
-        case "reset": return .reset(try Self.user(options))
-        case "quota":
-            guard options.isGiven("quota") else {
-                throw CommandError.usage("missing option '--quota'")
-            }
-            return .quota(try Self.user(options), bytes: try Self.quota(options))
-        case "remove":
-            let user = try Self.user(options)
-            let heir = try Self.heir(options, of: "user remove")
-            guard heir.map({ UserName($0) != nil }) ?? true else { throw Self.badName }
-            return .remove(user, heir: heir.flatMap { UserName($0) })
-        default: throw CommandError.unknownCommand(name, of: "user", Self.verbs)
+            Self.write(try await accounts.policy(deadline: deadline))
         }
     }
 
-    private static func isOn(_ name: String, _ options: ParsedOptions) throws -> Bool? {
-        guard let text = options.value(name) else { return nil }
-        guard text == "on" || text == "off" else {
-            throw CommandError.usage("--\(name): invalid value '\(text)': expected on or off")
-        }
-        return text == "on"
-    }
+    // MARK: - Arguments
 
     private static func profile(_ options: ParsedOptions) throws -> UserChanges {
         let limit = CatalogLimits.userLabelBytes
@@ -167,15 +164,12 @@ struct UserCommand {
     }
 
     /// Returns the new owner of the drives, or `nil` if the operator has confirmed their deletion.
-    static func heir(_ options: ParsedOptions, of command: String) throws -> String? {
-        guard let heir = options.value("transfer-to") else {
-            throw CommandError.usage(
-                "\(command) requires --transfer-to: the new owner of the drives, or nobody")
-        }
+    static func heir(_ call: Invocation) throws -> String? {
+        let heir = call.options.value("transfer-to")
         guard heir == "nobody" else { return heir }
-        guard options.flag("yes") else {
+        guard call.options.flag("yes") else {
             throw CommandError.usage(
-                "--transfer-to nobody permanently deletes every drive of \(options.operands[1]), "
+                "--transfer-to nobody permanently deletes every drive of \(call.operands[0]), "
                     + "with its trash and versions; add --yes to confirm")
         }
         return nil
@@ -191,105 +185,30 @@ struct UserCommand {
         return bytes
     }
 
-    private static let badName = CommandError.usage("invalid username: expected \(UserName.rule)")
-
-    private static func user(_ options: ParsedOptions) throws -> UserName {
-        guard options.operands.count == 2 else {
-            throw CommandError.usage("user \(options.operands[0]) requires exactly one NAME")
+    private static func name(_ text: String) throws -> UserName {
+        guard let name = UserName(text) else {
+            throw CommandError.usage("invalid username: expected \(UserName.rule)")
         }
-        guard let name = UserName(options.operands[1]) else { throw Self.badName }
         return name
     }
 
-    func run(in environment: RealEnvironment) async throws {
-        try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
-            cluster, _ in
-            try await self.execute(on: cluster, in: environment)
+    /// Reads `--password-file`, or else generates a password.
+    private static func password(_ call: Invocation) async throws -> String {
+        guard let file = call.options.value("password-file") else {
+            return PasswordHashing(call.environment).generatePassword()
         }
-    }
-
-    private func execute(
-        on cluster: ClusterOperator, in environment: RealEnvironment
-    ) async throws(OperatorError) {
-        var password = ""
-        switch self.verb {
-        case .add, .reset: password = try await self.password(environment)
-        default: break
-        }
-        let chosen = password
-        var edge = ""
-        if case .invite = self.verb {
-            edge = try await cluster.edgeURL() ?? ""
-        }
-        let address = edge
-        try await cluster.withAccounts { (accounts, deadline) async throws(AccountError) in
-            switch self.verb {
-            case .list: self.write(try await accounts.users(deadline: deadline))
-            case .add(var user):
-                user.password = chosen
-                try await accounts.create(user, by: .clusterOperator, deadline: deadline)
-                self.write(chosen)
-            case .reset(let name):
-                try await accounts.setPassword(
-                    chosen, of: name, by: .clusterOperator, deadline: deadline)
-                self.write(chosen)
-            case .resetTwoFactor(let name):
-                try await accounts.removeTwoFactor(
-                    of: name, by: .clusterOperator, deadline: deadline)
-            case .policy(let change):
-                if change.hasDirectory != nil || change.requiresTwoFactor != nil {
-                    try await accounts.changePolicy(
-                        change, by: .clusterOperator, deadline: deadline)
-                }
-                self.write(try await accounts.policy(deadline: deadline))
-            case .invite(let name):
-                let secret = try await accounts.invite(
-                    name, by: .clusterOperator, deadline: deadline)
-                Terminal.write(Self.invitation(of: name, secret, at: address), to: .output)
-            case .change(let name, let changes):
-                try await accounts.change(name, changes, by: .clusterOperator, deadline: deadline)
-            case .quota(let name, let bytes):
-                try await accounts.setQuota(
-                    bytes, of: name, by: .clusterOperator, deadline: deadline)
-            case .remove(let name, let heir):
-                try await accounts.remove(
-                    name, heir: heir, by: .clusterOperator, deadline: deadline)
-            }
-        }
-    }
-
-    /// Returns the line with the invitation link that the administrator sends to the user.
-    static func invitation(
-        of name: UserName, _ secret: BearerToken, at edge: String
-    ) -> String {
-        "\(edge)/ui/#/invitation/\(name)/\(secret.text)\n"
-    }
-
-    private func password(_ environment: RealEnvironment) async throws(OperatorError) -> String {
-        guard let file = self.passwordFile else {
-            return PasswordHashing(environment).generatePassword()
-        }
-        let files = environment.files
-        let bytes: [UInt8]
-        do throws(FileError) {
-            bytes = try await environment.blocking(.disk) { () throws(FileError) in
-                try files.contents(of: file)
-            }
-        } catch { throw .unreadable(path: file, "\(error)") }
+        let bytes = try await call.contents(of: file)
         let line = bytes.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
         guard Accounts.passwordBytes.contains(line.count),
             let password = String(validating: line, as: UTF8.self)
         else {
-            throw .unreadable(path: file, "the first line must be a password of 8 to 1,024 bytes")
+            throw OperatorError.unreadable(
+                path: file, "the first line must be a password of 8 to 1,024 bytes")
         }
         return password
     }
 
-    /// Prints the password if it was generated.
-    private func write(_ password: String) {
-        guard self.passwordFile == nil else { return }
-        Terminal.write(password + "\n", to: .output)
-    }
+    // MARK: - Output
 
     private struct Line: Encodable {
         let name: String
@@ -320,13 +239,14 @@ struct UserCommand {
         }
     }
 
-    private func write(_ users: [ListedUser]) {
+    private static func list(_ call: Invocation) async throws {
+        let users = try await call.cluster().withAccounts {
+            accounts, deadline throws(AccountError) in
+            try await accounts.users(deadline: deadline)
+        }
         let header = ["NAME", "USED", "LAST SIGN-IN", "FLAGS", "DISPLAY NAME", "EMAIL"]
-        let text =
-            self.isJSON
-            ? users.map { JSONLine.text(Line($0)) }.joined()
-            : ListedRows.text([header] + users.map(Self.row))
-        Terminal.write(text, to: .output)
+        try ExitStatus.check(
+            ListedRows.write(users, call.options, header: header, json: Line.init, cells: Self.row))
     }
 
     private static func row(of listed: ListedUser) -> [String] {
@@ -345,7 +265,7 @@ struct UserCommand {
         ]
     }
 
-    private func write(_ policy: AccountPolicy) {
+    private static func write(_ policy: AccountPolicy) {
         let rules = [
             ["directory", policy.hasDirectory ? "on" : "off"],
             ["require-two-factor", policy.requiresTwoFactor ? "on" : "off"],

@@ -2,25 +2,13 @@ import FileClient
 import IORuntime
 import Settings
 
-struct VersionsCommand {
+enum VersionsCommand {
     static let subcommand = Subcommand(
         name: "versions", summary: "list and restore old versions and deleted files",
         help: """
-            Usage: holdfast versions [list] PATH [--json]
-                   holdfast versions restore PATH --version ID
-                   holdfast versions delete PATH (--version ID | --all)
-                   holdfast versions enable BUCKET [--days N]
-                   holdfast versions suspend BUCKET
+            \(Self.verbs.usage(of: "versions"))
 
-              list     list versions, newest first: time (UTC), size, ID and key; * marks
-                       current versions. PATH is a file in a drive, or BUCKET[/PREFIX]
-              restore  make a version current, keeping the one that it replaces. Without
-                       --version, undelete an object in a bucket
-              delete   permanently delete one or all old versions of a file in a drive.
-                       Requires the manager role and a login within the last ten minutes
-              enable   enable versioning: keep overwritten and deleted objects forever, or
-                       for N days, after which they are deleted within hours
-              suspend  stop keeping new versions; existing ones keep their retention period
+            \(Self.verbs.summaries)
 
             Drives always keep versions for 30 days; for deleted files, see holdfast trash.
             In buckets, holdfast cat --version ID reads a version, and holdfast rm
@@ -29,146 +17,125 @@ struct VersionsCommand {
             Connection options: holdfast help connection
 
             """,
-        verbs: VersionsCommand.Verb.allCases.map(\.rawValue),
-        parser: ClientCommand.parser(
-            flags: ["json", "all"], values: ["version", "days"], operands: 1...2,
-            operandName: "PATH"),
-        run: { options, environment in
-            try await VersionsCommand(options).run(options, in: environment)
-        })
+        verbs: Self.verbs, shared: ClientSettings.optionNames)
 
-    enum Verb: String, CaseIterable {
-        case enable
-        case suspend
-        case list
-        case restore
-        case delete
-
-        /// The options that the verb accepts.
-        var options: [String] {
-            switch self {
-            case .suspend: []
-            case .list: ["json"]
-            case .enable: ["days"]
-            case .restore: ["version"]
-            case .delete: ["version", "all"]
-            }
-        }
-    }
+    private static let verbs: [Verb] = [
+        Verb(
+            "[list]", "PATH [--json]",
+            help: "list versions, newest first: time (UTC), size, ID and key; * marks current "
+                + "versions. PATH is a file in a drive, or BUCKET[/PREFIX]", run: Self.list),
+        Verb(
+            "restore", "PATH [--version ID]",
+            help: "make a version current, keeping the one that it replaces. Without "
+                + "--version, undelete an object in a bucket", run: Self.restore),
+        Verb(
+            "delete", "PATH [--version ID] [--all]",
+            help: "permanently delete one or all old versions of a file in a drive. Requires "
+                + "the manager role and a login within the last ten minutes", run: Self.delete),
+        Verb(
+            "enable", "BUCKET [--days N]",
+            help: "enable versioning: keep overwritten and deleted objects forever, or for N "
+                + "days, after which they are deleted within hours"
+        ) { call in
+            let days = try call.settings.number("days", in: Self.days)
+            let (bucket, client) = try await Self.bucket(call, for: "enable")
+            try await client.versions.enable(in: bucket, days: days)
+        },
+        Verb(
+            "suspend", "BUCKET",
+            help: "stop keeping new versions; existing ones keep their retention period"
+        ) { call in
+            let (bucket, client) = try await Self.bucket(call, for: "suspend")
+            try await client.versions.suspend(in: bucket)
+        },
+    ]
 
     /// Up to a hundred years.
     private static let days = 1...36_500
 
-    private let verb: Verb
-    private let place: String
-
-    init(_ options: ParsedOptions) throws {
-        let words = options.operands
-        let verb = Verb(rawValue: words[0])
-        guard words.count == 2 || verb == nil else {
-            throw CommandError.usage("versions \(words[0]) requires a PATH or BUCKET")
-        }
-        guard words.count == 1 || verb != nil else {
-            throw CommandError.unknownCommand(words[0], of: "versions", Self.subcommand.verbs)
-        }
-        self.verb = verb ?? .list
-        self.place = words[words.count - 1]
-        for option in ["version", "days", "json", "all"]
-        where options.isGiven(option) && !self.verb.options.contains(option) {
-            throw CommandError.usage(
-                "option '--\(option)' cannot be used with \(self.verb.rawValue)")
-        }
-        guard self.verb != .delete || options.isGiven("version") != options.isGiven("all") else {
-            throw CommandError.usage("versions delete requires either --version ID or --all")
-        }
+    private enum Target {
+        case inDrive(DriveFile, DriveClient)
+        case inBucket(RemotePath, FileClient)
     }
 
-    func run(_ options: ParsedOptions, in environment: RealEnvironment) async throws -> Int32 {
-        let client = try await ClientCommand.client(options, environment)
-        let path = try await ClientCommand.path(self.place, client)
+    private static func target(_ call: Invocation) async throws -> Target {
+        let client = try await ClientCommand.client(call.options, call.environment)
+        let path = try await ClientCommand.path(call.operands[0], client)
         guard let drives = client.drives, path.home != .bucket else {
-            return try await self.run(inBucket: path, client, options)
+            return .inBucket(path, client)
         }
-        let file = try await drives.existing(path.description)
-        return try await self.run(on: file, drives, options)
+        return .inDrive(try await drives.existing(path.description), drives)
     }
 
-    // MARK: - Drives
-
-    private func run(
-        on file: DriveFile, _ drives: DriveClient, _ options: ParsedOptions
-    ) async throws -> Int32 {
-        switch self.verb {
-        case .enable, .suspend:
-            throw CommandError.usage(
-                "\(self.place): drives always keep versions for 30 days; "
-                    + "\(self.verb.rawValue) only works on buckets")
-        case .list, .restore, .delete: break
-        }
+    /// Resolves the operand, which in a drive must be a file outside the trash.
+    private static func file(_ call: Invocation) async throws -> Target {
+        let (place, target) = (call.operands[0], try await Self.target(call))
+        guard case .inDrive(let file, _) = target else { return target }
         guard !file.isFolder else {
-            throw CommandError.usage(
-                "\(self.place) is a folder; in a drive, versions requires a file")
+            throw CommandError.usage("\(place) is a folder; in a drive, versions requires a file")
         }
         guard !file.isDeleted else {
             throw CommandError.failed(
-                "\(self.place) is in the trash; restore it first: holdfast trash restore "
-                    + "\(self.place)")
+                "\(place) is in the trash; restore it first: holdfast trash restore \(place)")
         }
-        if self.verb == .delete {
-            let version = options.value("version")
-            try await drives.delete(version: version, of: file)
-            let what = version.map { "version \($0)" } ?? "all old versions"
-            Terminal.write(
-                TransferText.printable("deleted \(what) of \(self.place)") + "\n", to: .output)
-            return ExitStatus.success
-        }
-        guard self.verb == .restore else {
-            let versions = try await drives.versions(of: file)
-            return Self.write(versions, isJSON: options.flag("json"))
-                ? ExitStatus.success : ExitStatus.failure
-        }
-        guard let version = options.value("version") else {
-            throw FileClientError.notDeleted(file.remotePath)
-        }
-        try await drives.restore(version: version, of: file)
-        self.reportRestored(version)
-        return ExitStatus.success
+        return target
     }
 
-    private func reportRestored(_ version: String) {
-        let text = "restored version \(version) of \(self.place)"
-        Terminal.write(TransferText.printable(text) + "\n", to: .output)
+    private static func bucket(
+        _ call: Invocation, for verb: String
+    ) async throws -> (RemotePath, FileClient) {
+        let place = call.operands[0]
+        guard case .inBucket(let path, let client) = try await Self.target(call) else {
+            throw CommandError.usage(
+                "\(place): drives always keep versions for 30 days; \(verb) only works on buckets")
+        }
+        guard path.isBucket else {
+            throw CommandError.usage(
+                "\(place) is not a bucket; versioning applies to a whole bucket")
+        }
+        return (path, client)
     }
 
-    // MARK: - Buckets
+    private static func restore(_ call: Invocation) async throws {
+        let (place, version) = (call.operands[0], call.options.value("version"))
+        let restored: String
+        switch try await Self.file(call) {
+        case .inDrive(let file, let drives):
+            guard let version else { throw FileClientError.notDeleted(file.remotePath) }
+            try await drives.restore(version: version, of: file)
+            restored = version
+        case .inBucket(let path, let client):
+            guard !path.isBucket else {
+                throw CommandError.usage("\(place) is a bucket; expected BUCKET/KEY")
+            }
+            restored = try await client.versions.restore(path, version: version)
+        }
+        OutputLine.write(TransferText.printable("restored version \(restored) of \(place)"))
+    }
 
-    private func run(
-        inBucket path: RemotePath, _ client: FileClient, _ options: ParsedOptions
-    ) async throws -> Int32 {
-        guard self.verb != .delete else {
+    private static func delete(_ call: Invocation) async throws {
+        let version = call.options.value("version")
+        guard (version == nil) == call.options.flag("all") else {
+            throw CommandError.usage("versions delete requires either --version ID or --all")
+        }
+        guard case .inDrive(let file, let drives) = try await Self.file(call) else {
             throw CommandError.usage(
                 "versions delete only works in drives; in a bucket, use holdfast rm --versions")
         }
-        guard self.verb != .restore || !path.isBucket else {
-            throw CommandError.usage("\(self.place) is a bucket; expected BUCKET/KEY")
-        }
-        guard ![.enable, .suspend].contains(self.verb) || path.isBucket else {
-            throw CommandError.usage(
-                "\(self.place) is not a bucket; versioning applies to a whole bucket")
-        }
-        let days = try SettingSources(options: options).number("days", in: Self.days)
-        switch self.verb {
-        case .delete: break
-        case .enable: try await client.versions.enable(in: path, days: days)
-        case .suspend: try await client.versions.suspend(in: path)
-        case .list:
-            let isWritten = try await Self.list(path, client, isJSON: options.flag("json"))
-            return isWritten ? ExitStatus.success : ExitStatus.failure
-        case .restore:
-            self.reportRestored(
-                try await client.versions.restore(path, version: options.value("version")))
-        }
-        return ExitStatus.success
+        try await drives.delete(version: version, of: file)
+        let what = version.map { "version \($0)" } ?? "all old versions"
+        OutputLine.write(TransferText.printable("deleted \(what) of \(call.operands[0])"))
+    }
+
+    private static func list(_ call: Invocation) async throws {
+        let isJSON = call.options.flag("json")
+        let isWritten =
+            switch try await Self.file(call) {
+            case .inDrive(let file, let drives):
+                Self.write(try await drives.versions(of: file), isJSON: isJSON)
+            case .inBucket(let path, let client): try await Self.list(path, client, isJSON: isJSON)
+            }
+        try ExitStatus.check(isWritten ? ExitStatus.success : ExitStatus.failure)
     }
 
     private static func list(

@@ -8,26 +8,18 @@ import Settings
 extension BackupCommand {
     private static let progressPeriod = Duration.seconds(10)
 
-    func restore() async throws {
-        try self.refuse(["to", "keep"], operands: 2)
-        guard self.options.isGiven("master-keys") else {
-            throw CommandError.usage(
-                "restore requires --master-keys with the old cluster's master.keys")
+    static func restore(_ call: Invocation) async throws {
+        let reader = try await Self.reader(call)
+        let admin = try await call.cluster()
+        var run = RestoreRun(
+            reader, into: admin.cluster, build: buildCommit, environment: call.environment)
+        run.skipsDamaged = call.options.flag("skip-damaged")
+        let totals: RestoreRun.Totals?
+        do throws(BackupError) { totals = try await Self.showProgress(of: run, call) } catch {
+            if case .restoreRefused = error { throw error }
+            throw CommandError.failed("\(error); run this again to continue")
         }
-        let directory = try self.options.clusterDirectory()
-        let reader = try await self.reader()
-        var totals: RestoreRun.Totals?
-        try await ClusterOperator.run(clusterDirectory: directory, in: self.environment) {
-            admin, _ in
-            var run = RestoreRun(
-                reader, into: admin.cluster, build: buildCommit, environment: self.environment)
-            run.skipsDamaged = self.options.flag("skip-damaged")
-            do throws(BackupError) { totals = try await self.showProgress(of: run) } catch {
-                if case .restoreRefused = error { throw CommandError.failed("\(error)") }
-                throw CommandError.failed("\(error); run this again to continue")
-            }
-        }
-        if self.options.flag("skip-damaged") {
+        if call.options.flag("skip-damaged") {
             ErrorLine.note("'holdfast backup verify' lists all chunks that any run has skipped")
         }
         guard let totals else {
@@ -49,11 +41,13 @@ extension BackupCommand {
         changes to passwords, users, teams, shares, links and access keys.
         """
 
-    private func showProgress(of run: RestoreRun) async throws(BackupError) -> RestoreRun.Totals? {
-        var last = self.environment.now
+    private static func showProgress(
+        of run: RestoreRun, _ call: Invocation
+    ) async throws(BackupError) -> RestoreRun.Totals? {
+        var last = call.environment.now
         return try await run.run { totals in
-            guard self.environment.now - last >= Self.progressPeriod else { return }
-            last = self.environment.now
+            guard call.environment.now - last >= Self.progressPeriod else { return }
+            last = call.environment.now
             ErrorLine.note("imported \(Self.summary(totals))")
         }
     }

@@ -7,69 +7,55 @@ import Primitives
 import Settings
 
 /// `holdfast backup`: creates, lists, verifies, prunes and restores the backups of a cluster.
-struct BackupCommand {
+enum BackupCommand {
     static let subcommand = Subcommand(
         name: "backup", summary: "back up and restore the cluster; export plain files",
         help: """
-            Usage: holdfast backup create --to PLACE
-                   holdfast backup list --from PLACE
-                   holdfast backup verify --from PLACE [NAME]
-                   holdfast backup prune --from PLACE --keep N
-                   holdfast backup restore --from PLACE --master-keys FILE [NAME]
+            \(Self.verbs.usage(of: "backup"))
 
             Keep complete, incremental and encrypted backups in PLACE: a directory, or
             s3://BUCKET/PREFIX with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and
             AWS_ENDPOINT_URL. Only the cluster's master.keys opens them: keep a copy.
-            For a schedule, see holdfast help node-backup.
+            PLACE defaults to HOLDFAST_BACKUP_TO. For a schedule: holdfast help node-backup.
 
-              create   back up the running cluster; if it fails, run it again
-              list     list the backups, oldest first
-              verify   read and decrypt all of a backup, by default the newest
-              prune    delete all but the newest N backups of the running cluster
-              restore  fill a new, running cluster from a backup, by default the newest;
-                       if it is interrupted, run it again
+            \(Self.verbs.summaries)
 
               --dir DIR           the cluster's or the server's directory
               --master-keys FILE  the master keys (default: those in DIR)
               --skip-damaged      restore even if some chunks in the backup are damaged
 
             """,
-        verbs: Self.verbs,
-        parser: OptionParser(
-            flags: ["skip-damaged"], values: BackupOptions.values + ["to", "keep"],
-            operands: 1...2, operandName: Self.verbs.joined(separator: "|")),
-        run: { options, environment in
-            let command = BackupCommand(options: options, environment: environment)
-            switch options.operands[0] {
-            case "create": try await command.create()
-            case "list": try await command.list()
-            case "verify": try await command.verify()
-            case "prune": try await command.prune()
-            case "restore": try await command.restore()
-            case let other: throw CommandError.unknownCommand(other, of: "backup", Self.verbs)
-            }
-            return ExitStatus.success
-        })
+        verbs: Self.verbs, shared: ["dir"])
 
-    private static let verbs = ["create", "list", "verify", "prune", "restore"]
+    private static let verbs: [Verb] = [
+        Verb(
+            "create", "[--to PLACE]", also: "[--master-keys FILE]",
+            help: "back up the running cluster; if it fails, run it again", run: Self.create),
+        Verb(
+            "list", "[--from PLACE]", also: "[--master-keys FILE]",
+            help: "list the backups, oldest first", run: Self.list),
+        Verb(
+            "verify", "[--from PLACE] [NAME]", also: "[--master-keys FILE]",
+            help: "read and decrypt all of a backup, by default the newest", run: Self.verify),
+        Verb(
+            "prune", "[--from PLACE] --keep N", also: "[--master-keys FILE]",
+            help: "delete all but the newest N backups of the running cluster", run: Self.prune),
+        Verb(
+            "restore", "[--from PLACE] --master-keys FILE [NAME]", also: "[--skip-damaged]",
+            help: "fill a new, running cluster from a backup, by default the newest; if it is "
+                + "interrupted, run it again", run: Self.restore),
+    ]
 
-    let options: ParsedOptions
-    let environment: RealEnvironment
-
-    private func create() async throws {
-        try self.refuse(["from", "keep", "skip-damaged"])
-        try await self.withRun("to") { run in
-            let created = try await run.create()
-            OutputLine.write(
-                "created backup \(created.backup.name): "
-                    + "\(TransferText.size(created.backup.sizeBytes)), "
-                    + "\(TransferText.size(created.writtenBytes)) written")
-        }
+    private static func create(_ call: Invocation) async throws {
+        let created = try await Self.run(at: "to", call).create()
+        OutputLine.write(
+            "created backup \(created.backup.name): "
+                + "\(TransferText.size(created.backup.sizeBytes)), "
+                + "\(TransferText.size(created.writtenBytes)) written")
     }
 
-    private func list() async throws {
-        try self.refuse(["to", "keep", "skip-damaged"])
-        let repository = try await BackupOptions.repository(self.options, self.environment)
+    private static func list(_ call: Invocation) async throws {
+        let repository = try await BackupOptions.repository(call.options, call.environment)
         for name in try await repository.backupNames() {
             do throws(BackupError) {
                 let backup = try await repository.backup(named: name)
@@ -85,9 +71,8 @@ struct BackupCommand {
         }
     }
 
-    private func verify() async throws {
-        try self.refuse(["to", "keep", "skip-damaged"], operands: 2)
-        let reader = try await self.reader()
+    private static func verify(_ call: Invocation) async throws {
+        let reader = try await Self.reader(call)
         let result = try await BackupVerification(of: reader, report: { ErrorLine.note($0) })
         for problem in result.problems { OutputLine.write(problem) }
         guard result.problemCount == 0 else {
@@ -100,50 +85,34 @@ struct BackupCommand {
                 + "\(result.chunkCount) chunks")
     }
 
-    private func prune() async throws {
-        try self.refuse(["to", "skip-damaged"])
-        guard let count = self.options.value("keep").flatMap({ Int($0) }), count > 0 else {
+    private static func prune(_ call: Invocation) async throws {
+        guard let count = call.options.value("keep").flatMap({ Int($0) }), count > 0 else {
             throw CommandError.usage("prune requires --keep with a number of backups, at least 1")
         }
-        try await self.withRun("from") { run in
-            let summary = try await run.prune(keeping: count)
-            for name in summary.deletedBackups { OutputLine.write("deleted backup \(name)") }
-            OutputLine.write("freed \(TransferText.size(summary.freedBytes))")
-        }
+        let summary = try await Self.run(at: "from", call).prune(keeping: count)
+        for name in summary.deletedBackups { OutputLine.write("deleted backup \(name)") }
+        OutputLine.write("freed \(TransferText.size(summary.freedBytes))")
     }
 
-    /// Opens the backup that the second operand names, by default the newest.
-    func reader() async throws -> BackupReader {
-        let repository = try await BackupOptions.repository(self.options, self.environment)
-        return try await repository.reader(of: self.options.operands.dropFirst().first)
+    /// Opens the backup that the operand names, by default the newest.
+    static func reader(_ call: Invocation) async throws -> BackupReader {
+        let repository = try await BackupOptions.repository(call.options, call.environment)
+        return try await repository.reader(of: call.operands.first)
     }
 
     /// Connects to the cluster as its operator, with the storage that `option` names.
-    private func withRun(_ option: String, _ body: (BackupRun) async throws -> Void) async throws {
-        let storage = try await BackupOptions.storage(option, self.options, self.environment)
-        let directory = try self.options.clusterDirectory()
-        let keys = try await BackupOptions.masterKeys(self.options, self.environment)
-        try await ClusterOperator.run(clusterDirectory: directory, in: self.environment) {
-            admin, identity in
-            ProgramEnvironment.keepNewFilesPrivate()
-            if let storage = storage as? DirectoryStorage {
-                try ProgramEnvironment.becomeOwner(of: storage.location)
-            }
-            var run = BackupRun(
-                cluster: admin.cluster, id: identity.configuration.cluster, storage: storage,
-                masterKeys: keys, environment: self.environment)
-            run.report = { ErrorLine.note($0) }
-            try await body(run)
+    private static func run(at option: String, _ call: Invocation) async throws -> BackupRun {
+        let storage = try await BackupOptions.storage(option, call.options, call.environment)
+        let keys = try await BackupOptions.masterKeys(call.options, call.environment)
+        let (admin, identity) = try await call.connect()
+        ProgramEnvironment.keepNewFilesPrivate()
+        if let storage = storage as? DirectoryStorage {
+            try ProgramEnvironment.becomeOwner(of: storage.location)
         }
-    }
-
-    func refuse(_ others: [String], operands: Int = 1) throws {
-        for other in others where self.options.isGiven(other) {
-            throw CommandError.usage(
-                "option '--\(other)' cannot be used with \(self.options.operands[0])")
-        }
-        if let extra = self.options.operands.dropFirst(operands).first {
-            throw CommandError.usage("unexpected argument '\(extra)'")
-        }
+        var run = BackupRun(
+            cluster: admin.cluster, id: identity.configuration.cluster, storage: storage,
+            masterKeys: keys, environment: call.environment)
+        run.report = { ErrorLine.note($0) }
+        return run
     }
 }

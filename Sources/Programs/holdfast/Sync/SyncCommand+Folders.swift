@@ -41,7 +41,7 @@ extension SyncCommand {
         guard var folder = known ?? remote.map({ SyncedFolder(path: path, remotePath: $0) }) else {
             throw CommandError.usage(
                 "'\(self.operands[0])' is neither a command nor a synced folder; the commands are "
-                    + "\(Self.verbList), and a new folder needs a PATH")
+                    + Self.verbs.names.joined(separator: ", ") + ", and a new folder needs a PATH")
         }
         guard remote ?? folder.remotePath == folder.remotePath else {
             throw CommandError.usage(
@@ -85,7 +85,7 @@ extension SyncCommand {
 
     /// Keeps `sync puase photos` from creating and syncing a folder called `puase`.
     private func rejectMistypedCommand(at path: String) async throws {
-        let (word, verbs) = (self.options.operands[0], Self.subcommand.verbs)
+        let (word, verbs) = (self.options.operands[0], Self.verbs.names)
         guard !verbs.contains(word), Suggestion.nearest(to: word, among: verbs) != nil else {
             return
         }

@@ -7,6 +7,8 @@ import SyncAgent
 
 // `holdfast sync trash`, which needs neither the agent nor a connection.
 extension SyncCommand {
+    enum TrashAction { case list, restore, empty }
+
     private struct Line: Encodable {
         let deleted: String
         let sizeBytes: UInt64
@@ -15,11 +17,8 @@ extension SyncCommand {
     }
 
     /// Lists, restores or deletes the files that the operand selects: by ID, or by path.
-    func runTrash(_ action: String) async throws -> Int32 {
-        guard action != "empty" || self.options.flag("yes") else {
-            throw CommandError.usage(
-                "this would permanently delete the local trash; add --yes to confirm")
-        }
+    func runTrash(_ action: TrashAction) async throws {
+        if action == .empty { try TrashCommand.confirm("the local trash", self.options) }
         let (word, folders) = (self.operands.first, try await self.registry.folders())
         guard !folders.isEmpty else { throw CommandError.usage(Self.noFolders) }
         let path = await self.registry.resolve(word ?? "/")
@@ -33,8 +32,8 @@ extension SyncCommand {
                     guard item.id == word || SyncedFolder.isPath(full, within: path) else {
                         continue
                     }
-                    if action == "empty" { try trash.remove(item.id) }
-                    if action == "restore" {
+                    if action == .empty { try trash.remove(item.id) }
+                    if action == .restore {
                         guard restored.insert(full).inserted else { continue }
                         full = "\(folder.path)/\(try trash.restore(item))"
                         OutputLine.write("restored \(TransferText.printable(full))")
@@ -46,23 +45,23 @@ extension SyncCommand {
                 return lines
             }
             lines += found
-            if action != "list", !found.isEmpty {
+            if action != .list, !found.isEmpty {
                 _ = try await SyncControl(folder, self.registry).send(.verify)
             }
         }
         if lines.isEmpty {
-            if let word, action == "restore" || !folders.contains(where: { $0.path == path }) {
-                ErrorLine.write("\(word): not in the local trash; see 'holdfast sync trash'")
-                return ExitStatus.notFound
+            if let word, action == .restore || !folders.contains(where: { $0.path == path }) {
+                throw CommandError(
+                    "\(word): not in the local trash; see 'holdfast sync trash'",
+                    status: ExitStatus.notFound)
             }
             ErrorLine.note("the local trash is empty")
         }
-        guard action == "list" else { return ExitStatus.success }
-        let rows = lines.map { [ListTime.text($0.deleted), "\($0.sizeBytes)", $0.id, $0.path] }
-        let text =
-            self.options.flag("json")
-            ? lines.map { JSONLine.text($0) }.joined() : ListedRows.text(rows)
-        return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+        guard action == .list else { return }
+        let status = ListedRows.write(lines, self.options, json: \.self) {
+            [ListTime.text($0.deleted), "\($0.sizeBytes)", $0.id, $0.path]
+        }
+        try ExitStatus.check(status)
     }
 
     private func withTrash(

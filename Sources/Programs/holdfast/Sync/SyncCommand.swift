@@ -21,31 +21,59 @@ struct SyncCommand {
               --once             make one pass; exit with 0 only if both sides are equal
               --quiet            print only warnings and errors
 
-              install            sync in the background, as a systemd user service; takes
-                                 the same FOLDER, PATH and SETTINGS
-              status, list       show the state of each folder (accept --json)
-              set                change SETTINGS: --exclude PATH, --include PATH,
-                                 --upload-limit RATE, --download-limit RATE
-              pause, resume      suspend or continue syncing
-              confirm, restore   let held changes through, or undo held deletions
-              confirm --upload PATH
-                                 upload formerly ignored files at or below PATH
-              trash              list or restore what sync has deleted or replaced here
-              resolve PATH --keep current|copy
-                                 resolve the conflicts of a file, or all in a folder
-              remove             stop syncing FOLDER, and keep the files on both sides
+            \(Self.verbs.summaries)
 
             Connection options: holdfast help connection
 
             """,
-        verbs: Verb.allCases.map(\.rawValue),
-        parser: ClientCommand.parser(
-            flags: ["once", "quiet", "json", "yes", "upload"], values: ["keep"],
-            lists: ["exclude", "include"], operands: 1...3, operandName: "FOLDER or COMMAND"),
-        loopCount: { _ in 2 },
-        run: { options, environment in
-            try await SyncCommand(options, environment).run()
-        })
+        verbs: Self.verbs, shared: ClientSettings.optionNames, loopCount: 2)
+
+    static let verbs: [Verb] = [
+        Verb("", "FOLDER [PATH] [--once] [--quiet]", also: Self.settings) {
+            try await Self($0).sync()
+        },
+        Verb(
+            "install", "FOLDER [PATH]", also: Self.settings,
+            help: "sync in the background, as a systemd user service; takes the same FOLDER, "
+                + "PATH and SETTINGS"
+        ) { try await Self($0).install() },
+        Verb("status", "[FOLDER] [--json]", help: "show the state of each folder (accepts --json)")
+        { try await Self($0).showStatus(asTable: false) },
+        Verb("list", "[FOLDER] [--json]", help: "the same, with one line per folder") {
+            try await Self($0).showStatus(asTable: true)
+        },
+        Verb(
+            "set", "[FOLDER]", also: Self.settings,
+            help: "change SETTINGS: --exclude PATH, --include PATH, --upload-limit RATE, "
+                + "--download-limit RATE"
+        ) { try await Self($0).set() },
+        Verb("pause", "[FOLDER]", help: "suspend syncing, until sync resume") {
+            try await Self($0).setPaused(true)
+        },
+        Verb("resume", "[FOLDER]") { try await Self($0).setPaused(false) },
+        Verb(
+            "confirm", "[FOLDER] [--upload] [--quiet]",
+            help: "let held changes through; with --upload PATH, upload formerly ignored files "
+                + "at or below PATH"
+        ) { try await Self($0).confirm() },
+        Verb("restore", "[FOLDER] [--quiet]", help: "undo held deletions") { call in
+            let command = try Self(call)
+            try await command.pass(.restore, command.holdingFolder())
+        },
+        Verb(
+            "trash [list]", "[PATH] [--json]",
+            help: "list or restore what sync has deleted or replaced here"
+        ) { try await Self($0).runTrash(.list) },
+        Verb("trash restore", "PATH|ID") { try await Self($0).runTrash(.restore) },
+        Verb("trash empty", "[PATH] [--yes]") { try await Self($0).runTrash(.empty) },
+        Verb(
+            "resolve", "PATH --keep current|copy",
+            help: "PATH --keep current|copy: resolve the conflicts of a file or folder"
+        ) { try await Self($0).resolve() },
+        Verb("remove", "FOLDER", help: "stop syncing FOLDER, and keep the files on both sides") {
+            try await Self($0).remove()
+        },
+    ]
 
     static let topic = """
         Settings of sync, sync install and sync set are saved, and apply at once:
@@ -75,115 +103,79 @@ struct SyncCommand {
 
         """
 
-    private enum Verb: String, CaseIterable {
-        case install, status, list, set, pause, resume, confirm, restore, trash, resolve, remove
-    }
-
-    static let verbList = Verb.allCases.map(\.rawValue).joined(separator: ", ")
-    private static let settingNames = ["exclude", "include", "upload-limit", "download-limit"]
+    private static let settings =
+        "[--exclude PATH]… [--include PATH]… [--upload-limit RATE] [--download-limit RATE]"
     private static let statusTimeout: Duration = .seconds(5)
 
     let options: ParsedOptions
     let registry: SyncRegistry
     /// The operands after the verb.
     let operands: [String]
-    private let verb: Verb?
-    /// The second verb of `sync trash`.
-    private let action: String?
 
-    private init(_ options: ParsedOptions, _ environment: RealEnvironment) throws {
-        self.options = options
-        self.registry = try SyncRegistry(environment)
-        self.verb = Verb(rawValue: options.operands[0])
-        let words = options.operands.dropFirst(self.verb == nil ? 0 : 1)
-        self.action = (self.verb == .trash ? ["list", "restore", "empty"] : []).first {
-            $0 == words.first
+    private init(_ call: Invocation) throws {
+        self.options = call.options
+        self.registry = try SyncRegistry(call.environment)
+        self.operands = call.operands
+    }
+
+    private func sync() async throws {
+        guard self.options.flag("once") else {
+            let folder = try await self.setUp(mayBeRunning: false)
+            let process = SyncProcess(folder, pass: nil, self.options, self.registry)
+            return try ExitStatus.check(await process.run())
         }
-        self.operands = Array(words.dropFirst(self.action == nil ? 0 : 1))
+        do {
+            try await self.pass(.verify, self.setUp(mayBeRunning: true))
+        } catch let error as FileClientError { throw CommandError.failed(error.description) }
+    }
 
-        let (allowed, counts): ([String], ClosedRange<Int>) =
-            switch self.verb {
-            case nil: (Self.settingNames + ["once", "quiet"], 1...2)
-            case .install: (Self.settingNames, 1...2)
-            case .set: (Self.settingNames, 0...1)
-            case .trash where self.action == "restore": ([], 1...1)
-            case .trash where self.action == "empty": (["yes"], 0...1)
-            case .status, .list, .trash: (["json"], 0...1)
-            case .pause, .resume: ([], 0...1)
-            case .confirm where options.flag("upload"): (["quiet", "upload"], 1...1)
-            case .confirm, .restore: (["quiet"], 0...1)
-            case .resolve: (["keep"], 1...1)
-            case .remove: ([], 1...1)
+    private func install() async throws {
+        let folder = try await self.setUp(mayBeRunning: true)
+        try await SyncUnit(folder, self.registry).install(self.options)
+    }
+
+    private func set() async throws {
+        guard VerbSyntax(Self.settings).options.map(\.name).contains(where: self.options.isGiven)
+        else {
+            throw CommandError.usage("sync set requires a setting; see holdfast help syncing")
+        }
+        try await self.save(self.applyingSettings(to: try await self.selectedFolder()))
+    }
+
+    private func setPaused(_ isPaused: Bool) async throws {
+        let folders = try await self.selectedFolders()
+        guard !folders.isEmpty else { throw CommandError.usage(Self.noFolders) }
+        for var folder in folders {
+            folder.isPaused = isPaused
+            let isRunning = try await self.save(folder)
+            let word = folder.isPaused ? "paused" : "resumed"
+            OutputLine.write("\(word) \(TransferText.printable(folder.path))")
+            if !isRunning, !folder.isPaused {
+                ErrorLine.note("no process is syncing it; start one with holdfast sync FOLDER")
             }
-        let form = "sync \(self.verb?.rawValue ?? "FOLDER")"
-        for name in Self.settingNames + ["once", "quiet", "json", "keep", "yes", "upload"]
-        where options.isGiven(name) && !allowed.contains(name) {
-            throw CommandError.usage("option '--\(name)' cannot be used with \(form)")
-        }
-        if self.verb == nil, self.operands.count > counts.upperBound {
-            throw CommandError.usage(
-                "expected FOLDER [PATH], or one of the commands \(Self.verbList)")
-        }
-        if self.operands.count > counts.upperBound {
-            throw CommandError.usage("unexpected argument '\(self.operands[counts.upperBound])'")
-        }
-        if self.operands.count < counts.lowerBound {
-            throw CommandError.usage("\(form) requires a path")
         }
     }
 
-    private func run() async throws -> Int32 {
-        switch self.verb {
-        case nil where self.options.flag("once"):
-            do {
-                return try await self.pass(.verify, try await self.setUp(mayBeRunning: true))
-            } catch let error as FileClientError { throw CommandError.failed(error.description) }
-        case nil:
-            let folder = try await self.setUp(mayBeRunning: false)
-            return try await SyncProcess(folder, pass: nil, self.options, self.registry).run()
-        case .install:
-            let folder = try await self.setUp(mayBeRunning: true)
-            try await SyncUnit(folder, self.registry).install(self.options)
-        case .status, .list: return try await self.showStatus()
-        case .set:
-            guard Self.settingNames.contains(where: self.options.isGiven) else {
-                throw CommandError.usage("sync set requires a setting; see holdfast help syncing")
-            }
-            try await self.save(self.applyingSettings(to: try await self.selectedFolder()))
-        case .pause, .resume:
-            let folders = try await self.selectedFolders()
-            guard !folders.isEmpty else { throw CommandError.usage(Self.noFolders) }
-            for var folder in folders {
-                folder.isPaused = self.verb == .pause
-                let isRunning = try await self.save(folder)
-                let word = folder.isPaused ? "paused" : "resumed"
-                OutputLine.write("\(word) \(TransferText.printable(folder.path))")
-                if !isRunning, !folder.isPaused {
-                    ErrorLine.note("no process is syncing it; start one with holdfast sync FOLDER")
-                }
-            }
-        case .confirm where self.options.flag("upload"):
-            let folder = try await self.selectedFolder()
-            let names = await self.registry.resolve(self.operands[0]).splitBytes(separator: "/")
-            let inner = names.dropFirst(folder.path.splitBytes(separator: "/").count)
-            return try await self.pass(.upload(inner.joined(separator: "/")), folder)
-        case .confirm: return try await self.pass(.confirm, try await self.holdingFolder())
-        case .restore: return try await self.pass(.restore, try await self.holdingFolder())
-        case .trash: return try await self.runTrash(self.action ?? "list")
-        case .resolve: return try await self.resolve()
-        case .remove: try await self.remove()
+    private func confirm() async throws {
+        guard self.options.flag("upload") else {
+            return try await self.pass(.confirm, self.holdingFolder())
         }
-        return ExitStatus.success
+        guard !self.operands.isEmpty else {
+            throw CommandError.usage("sync confirm requires a path")
+        }
+        let folder = try await self.selectedFolder()
+        let names = await self.registry.resolve(self.operands[0]).splitBytes(separator: "/")
+        let inner = names.dropFirst(folder.path.splitBytes(separator: "/").count)
+        try await self.pass(.upload(inner.joined(separator: "/")), folder)
     }
 
     /// Has the folder's process carry out a request, and waits until it is idle. If there is no
     /// such process, makes a pass in this one.
-    private func pass(
-        _ request: SyncControl.Request, _ folder: SyncedFolder
-    ) async throws -> Int32 {
+    private func pass(_ request: SyncControl.Request, _ folder: SyncedFolder) async throws {
         let (control, environment) = (SyncControl(folder, self.registry), self.registry.environment)
         guard var report = try await control.send(request) else {
-            return try await SyncProcess(folder, pass: request, self.options, self.registry).run()
+            let process = SyncProcess(folder, pass: request, self.options, self.registry)
+            return try ExitStatus.check(await process.run())
         }
         let display = SyncDisplay(isQuiet: self.options.flag("quiet"), environment)
         defer { display.end() }
@@ -192,7 +184,7 @@ struct SyncCommand {
             do { try await environment.loops[0].sleep(for: .milliseconds(100)) } catch {}
             report = try await control.send(.status) ?? report.withoutAgent(isPaused: false)
         }
-        return Self.finish(report, display)
+        try ExitStatus.check(Self.finish(report, display))
     }
 
     /// Shows the result of a pass, and returns the exit status.
@@ -201,18 +193,23 @@ struct SyncCommand {
         return report.state == .upToDate ? ExitStatus.success : ExitStatus.failure
     }
 
-    private func showStatus() async throws -> Int32 {
-        var (texts, rows): ([String], [[String]]) = ([], [])
-        let isJSON = self.options.flag("json")
+    private func showStatus(asTable: Bool) async throws {
+        var all: [(folder: SyncedFolder, report: SyncReport)] = []
         for folder in try await self.selectedFolders() {
-            let report = try await self.report(of: folder)
-            texts.append(isJSON ? JSONLine.text(report) : report.text(folder))
-            rows.append([folder.path, folder.remotePath, report.state.rawValue])
+            all.append((folder, try await self.report(of: folder)))
         }
-        if rows.isEmpty, !isJSON { ErrorLine.note(Self.noFolders) }
-        let isTable = self.verb == .list && !isJSON
-        let text = isTable ? ListedRows.text(rows) : texts.joined(separator: isJSON ? "" : "\n")
-        return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+        let isJSON = self.options.flag("json")
+        if all.isEmpty, !isJSON { ErrorLine.note(Self.noFolders) }
+        let status: Int32
+        if asTable || isJSON {
+            status = ListedRows.write(all, self.options, json: \.report) {
+                [$0.folder.path, $0.folder.remotePath, $0.report.state.rawValue]
+            }
+        } else {
+            let text = all.map { $0.report.text($0.folder) }.joined(separator: "\n")
+            status = Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+        }
+        try ExitStatus.check(status)
     }
 
     private func report(of folder: SyncedFolder) async throws -> SyncReport {
@@ -237,7 +234,7 @@ struct SyncCommand {
         return holding.count == 1 ? holding[0] : try await self.selectedFolder()
     }
 
-    private func resolve() async throws -> Int32 {
+    private func resolve() async throws {
         guard let choice = self.options.value("keep").flatMap(ConflictCopy.Choice.init) else {
             throw CommandError.usage("sync resolve requires --keep current or --keep copy")
         }
@@ -268,7 +265,7 @@ struct SyncCommand {
                 OutputLine.write(TransferText.printable(text))
             }
         }
-        return status
+        try ExitStatus.check(status)
     }
 
     private func remove() async throws {

@@ -2,20 +2,6 @@ import IORuntime
 import Node
 import Settings
 
-extension ClusterOperator {
-    /// Connects to the cluster whose authority is in `directory`, and runs `body` as its operator.
-    static func run(
-        clusterDirectory directory: String, in environment: RealEnvironment,
-        _ body: (ClusterOperator, OperatorIdentity) async throws -> Void
-    ) async throws {
-        let (files, now) = (environment.files, environment.wallClock)
-        let identity = try await environment.blocking(.disk) {
-            try OperatorIdentity(clusterDirectory: directory, now: now, files)
-        }
-        try await body(try ClusterOperator(identity, in: environment), identity)
-    }
-}
-
 extension ParsedOptions {
     /// Where the Debian package and the container image keep the identity.
     private static let packagedDirectories = [

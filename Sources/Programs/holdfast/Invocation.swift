@@ -1,0 +1,51 @@
+import FileClient
+import IORuntime
+import Node
+import Primitives
+import Settings
+
+/// One run of a `Verb`: its checked arguments, and its connections to the cluster.
+struct Invocation: Sendable {
+    /// The name of the subcommand.
+    let command: String
+    /// The operands after the verb.
+    let operands: [String]
+    let options: ParsedOptions
+    let environment: RealEnvironment
+
+    /// Parses the values of options.
+    var settings: SettingSources { SettingSources(options: self.options) }
+
+    /// Returns the first operand as a node ID.
+    func node() throws -> NodeID {
+        guard let id = UInt32(self.operands[0]), id > 0 else {
+            throw CommandError.usage("invalid node ID '\(self.operands[0])'")
+        }
+        return NodeID(id)
+    }
+
+    /// Returns the drive client of the signed-in user.
+    func drives() async throws -> DriveClient {
+        try await ClientCommand.drives(self.options, self.environment, for: self.command)
+    }
+
+    /// Connects to the cluster of `--dir` as its operator.
+    func connect() async throws -> (cluster: ClusterOperator, identity: OperatorIdentity) {
+        let (directory, environment) = (try self.options.clusterDirectory(), self.environment)
+        let (files, now) = (environment.files, environment.wallClock)
+        let identity = try await environment.blocking(.disk) {
+            try OperatorIdentity(clusterDirectory: directory, now: now, files)
+        }
+        return (try ClusterOperator(identity, in: environment), identity)
+    }
+
+    func cluster() async throws -> ClusterOperator { try await self.connect().cluster }
+
+    /// Reads a file that an operator has named.
+    func contents(of path: String) async throws -> [UInt8] {
+        let files = self.environment.files
+        do {
+            return try await self.environment.blocking(.disk) { try files.contents(of: path) }
+        } catch { throw OperatorError.unreadable(path: path, "\(error)") }
+    }
+}

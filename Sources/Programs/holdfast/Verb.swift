@@ -1,0 +1,121 @@
+import Settings
+
+/// A verb of a subcommand, such as `add` in `holdfast user add`. Its help, completion, argument
+/// checks and dispatch all follow from this row.
+struct Verb: Sendable {
+    let name: String
+    let synopsis: String
+    let help: String?
+    let syntax: VerbSyntax
+    let run: @Sendable (Invocation) async throws -> Void
+
+    /// Declares a verb.
+    ///
+    /// - Parameters:
+    ///   - name: The words that select it. A word in brackets may be omitted, and an empty name
+    ///     stands for the subcommand without a verb.
+    ///   - synopsis: The arguments in its usage line; see `VerbSyntax`.
+    ///   - also: Further arguments, which the usage line leaves out.
+    ///   - help: Its entry in the list of verbs, unless the name says enough.
+    ///   - run: Called with arguments that match the declaration.
+    init(
+        _ name: String, _ synopsis: String = "", also: String = "", help: String? = nil,
+        run: @escaping @Sendable (Invocation) async throws -> Void
+    ) {
+        self.name = name
+        self.synopsis = synopsis
+        self.help = help
+        self.syntax = VerbSyntax(synopsis + " " + also)
+        self.run = run
+    }
+
+    /// The name without brackets.
+    var title: String { self.name.filter { !"[]".contains($0) } }
+
+    /// Returns how many of the leading operands spell this verb, or `nil` if they don't.
+    fileprivate func match(_ operands: [String]) -> Int? {
+        let full = self.title.split(separator: " ")
+        let short = self.name.split(separator: " ").filter { $0.first != "[" }
+        return [full, short].first { operands.starts(with: $0.map(String.init)) }?.count
+    }
+}
+
+extension [Verb] {
+    /// The words that can follow the subcommand's name.
+    var names: [String] {
+        self.compactMap { $0.title.split(separator: " ").first.map(String.init) }
+            .reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+    }
+
+    /// Returns a parser for the options of all verbs, and for `shared`, which take a value.
+    func parser(shared: [String]) -> OptionParser {
+        func names(_ kind: OptionParser.Kind) -> Set<String> {
+            Set(self.flatMap(\.syntax.options).filter { $0.kind == kind }.map(\.name))
+        }
+        let needsOperand = !self.contains { $0.match([]) != nil }
+        return OptionParser(
+            flags: names(.flag).sorted(), values: names(.value).union(shared).sorted(),
+            lists: names(.list).sorted(), operands: (needsOperand ? 1 : 0)...Int.max,
+            operandName: self.names.joined(separator: "|"))
+    }
+
+    /// Returns the verb that a command line selects, and the operands after it.
+    ///
+    /// - Throws: A usage error if there is none, or if the arguments don't match its declaration.
+    func select(_ options: ParsedOptions, of command: String) throws -> (Verb, [String]) {
+        let words = options.operands
+        let matches = self.compactMap { verb in verb.match(words).map { (verb, $0) } }
+        // If the default verb gets too many operands, the first is probably a mistyped verb.
+        guard let (verb, length) = matches.max(by: { $0.1 < $1.1 }),
+            length > 0 || words.count <= verb.syntax.maxOperands
+        else { throw CommandError.unknownCommand(words[0], of: command, self.names) }
+
+        for name in self.flatMap(\.syntax.options).map(\.name)
+        where options.isGiven(name) && !verb.syntax.accepts(name) {
+            let others = self.filter { $0.syntax.accepts(name) }.map {
+                $0.name.isEmpty
+                    ? ([command] + $0.syntax.requiredOperands).joined(separator: " ") : $0.title
+            }
+            throw CommandError.option(name, requires: others.joined(separator: " or "))
+        }
+        let operands = [String](words.dropFirst(length))
+        if let problem = verb.syntax.problem(with: operands, options) {
+            let form = ([command] + words.prefix(length)).joined(separator: " ")
+            throw CommandError.usage("\(form): \(problem) (see holdfast \(command) --help)")
+        }
+        return (verb, operands)
+    }
+
+    // MARK: - Help
+
+    /// Returns the usage lines. Adjacent verbs with the same synopsis share a line while they fit.
+    func usage(of command: String) -> String {
+        func line(_ verbs: [Verb]) -> String {
+            ["holdfast", command, verbs.map(\.name).joined(separator: "|"), verbs[0].synopsis]
+                .filter { !$0.isEmpty }.joined(separator: " ")
+        }
+        var groups: [[Verb]] = []
+        for verb in self {
+            if let last = groups.last, !last[0].name.isEmpty, last[0].synopsis == verb.synopsis,
+                HelpText.wrap("Usage: " + line(last + [verb])).count == 1
+            {
+                groups[groups.count - 1].append(verb)
+            } else {
+                groups.append([verb])
+            }
+        }
+        return "Usage: " + groups.map(line).joined(separator: "\n       ")
+    }
+
+    /// The list of verbs on a help page.
+    var summaries: String {
+        let entries = self.compactMap { verb in
+            verb.help.map { (label: verb.title.prefix { $0 != " " }, text: $0) }
+        }
+        let indent = (entries.map(\.label.count).max() ?? 0) + 4
+        return entries.map { label, text in
+            let lines = HelpText.wrap(text, indent: indent).joined(separator: "\n")
+            return "  \(label)\(lines.dropFirst(label.count + 2))"
+        }.joined(separator: "\n")
+    }
+}

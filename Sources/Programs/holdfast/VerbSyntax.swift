@@ -1,0 +1,46 @@
+import Settings
+
+/// The arguments of a verb, read from a synopsis such as `NAME [PATH] --to DIR [--yes]`.
+///
+/// Brackets make an operand or an option optional, and `…` lets it repeat. An option takes a value
+/// unless its bracket closes directly after its name. `[OPTIONS]` declares nothing.
+struct VerbSyntax: Sendable {
+    private(set) var options: [(name: String, kind: OptionParser.Kind, isRequired: Bool)] = []
+    private(set) var requiredOperands: [String] = []
+    private(set) var maxOperands = 0
+
+    init(_ synopsis: String) {
+        var words = synopsis.split(separator: " ").filter { $0 != "[OPTIONS]" }[...]
+        while let word = words.popFirst() {
+            let name = String(word.filter { !"[]…".contains($0) })
+            let isRequired = word.first != "["
+            if name.hasPrefix("--") {
+                let value = word.last == "]" ? nil : words.popFirst()
+                let kind: OptionParser.Kind = value.map { $0.last == "…" ? .list : .value } ?? .flag
+                self.options.append((String(name.dropFirst(2)), kind, isRequired))
+            } else {
+                if isRequired { self.requiredOperands.append(name) }
+                self.maxOperands = word.contains("…") ? .max : self.maxOperands + 1
+            }
+        }
+    }
+
+    /// Returns the synopsis of optional flags, and of optional options that take a value.
+    static func synopsis(flags: [String] = [], values: [String]) -> String {
+        (flags.map { "[--\($0)]" } + values.map { "[--\($0) VALUE]" }).joined(separator: " ")
+    }
+
+    func accepts(_ option: String) -> Bool { self.options.contains { $0.name == option } }
+
+    /// Describes the first argument that is missing or unexpected, if any.
+    func problem(with operands: [String], _ given: ParsedOptions) -> String? {
+        if operands.count < self.requiredOperands.count {
+            return OptionError.missingOperand(self.requiredOperands[operands.count]).description
+        }
+        if operands.count > self.maxOperands {
+            return OptionError.unexpectedOperand(operands[self.maxOperands]).description
+        }
+        return self.options.first { $0.isRequired && !given.isGiven($0.name) }
+            .map { "missing option '--\($0.name)'" }
+    }
+}
