@@ -95,7 +95,7 @@ final class CacheResponder: HTTPResponder {
             commonHeaders: self.commonHeaders, bucket: nil, publicURL: nil,
             compression: self.compression)
         var outcome = Outcome.refused
-        do throws(Refusal) { outcome = try await self.route(exchange, transport) } catch {
+        do { outcome = try await self.route(exchange, transport) } catch {
             await Self.refuse(error, exchange)
         }
         if let refusal = exchange.replacement { await Self.refuse(refusal, exchange) }
@@ -103,14 +103,14 @@ final class CacheResponder: HTTPResponder {
         self.accessLog.record(exchange, in: transport.loop.now - began, cache: "\(outcome)")
     }
 
-    private func route(
-        _ exchange: APIExchange, _ transport: HTTPExchange
-    ) async throws(Refusal) -> Outcome {
+    private func route(_ exchange: APIExchange, _ transport: HTTPExchange) async throws -> Outcome {
         let head = exchange.head
         // The edge would take such a request for this node's own.
         guard !head.path.starts(with: "/_/".utf8) else { throw Refusal(.noSuchKey) }
         guard let site = self.client.origin.site else {
-            guard self.client.origin.isRemoved else { throw .cutOff("no edge has answered yet") }
+            guard self.client.origin.isRemoved else {
+                throw Refusal.cutOff("no edge has answered yet")
+            }
             throw Refusal(.unavailable, "This cache node was removed from the cluster")
         }
         let isPublic = head.isPublic
@@ -131,11 +131,12 @@ final class CacheResponder: HTTPResponder {
         }
         let requested = exchange.loop.now
         let answer: LeaseClient.Answer
-        do throws(Refusal) {
+        do {
             defer { if isRequesting { self.client.follower.endRequest(for: ReuseKey(head)) } }
             answer = try await self.present(exchange, transport, isPublic: isPublic)
         } catch {
-            guard isReload, error.status == .unavailable, let found = self.fallback(for: exchange)
+            guard isReload, Refusal(of: error).status == .unavailable,
+                let found = self.fallback(for: exchange)
             else { throw error }
             return try await self.reuse(found, site, exchange, transport)
         }
@@ -187,7 +188,7 @@ final class CacheResponder: HTTPResponder {
 
     private func present(
         _ exchange: APIExchange, _ transport: HTTPExchange, isPublic: Bool
-    ) async throws(Refusal) -> LeaseClient.Answer {
+    ) async throws -> LeaseClient.Answer {
         let (loop, began, isRead) = (exchange.loop, exchange.loop.now, exchange.head.method == .get)
         let hasClientClosed = transport.hasClientClosed
         return try await self.client.present(
@@ -206,7 +207,7 @@ final class CacheResponder: HTTPResponder {
     private func reuse(
         _ found: LeaseCache<ContentLease>.Found, _ site: CacheSite, _ exchange: APIExchange,
         _ transport: HTTPExchange
-    ) async throws(Refusal) -> Outcome {
+    ) async throws -> Outcome {
         let now = exchange.loop.now
         let use = LeaseUse(.reused, age: now - found.requested, staleness: now - found.confirmed)
         try await self.serve(found.value, as: use, site, exchange, transport)
@@ -216,7 +217,7 @@ final class CacheResponder: HTTPResponder {
     private func serve(
         _ lease: ContentLease, as use: LeaseUse, _ site: CacheSite, _ exchange: APIExchange,
         _ transport: HTTPExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let (head, follower) = (lease.response.head, self.client.follower)
         let content: ReadableContent
         var watched: UInt64?
@@ -247,7 +248,7 @@ final class CacheResponder: HTTPResponder {
     /// Puts the requested bytes on the disk tier, and responds with 204 when they are there.
     private func warm(
         _ reader: ObjectReader, _ exchange: APIExchange, hasClientClosed: () -> Bool
-    ) async throws(Refusal) {
+    ) async throws {
         var range = 0..<reader.head.size
         switch try ReadPlan(.get, exchange.head.headers, reader.head) {
         case .partial(let part): range = part
@@ -269,10 +270,7 @@ final class CacheResponder: HTTPResponder {
         defer { self.warming.end(client: exchange.clientAddress, at: exchange.loop.now) }
         for start in stride(from: range.lowerBound, to: range.upperBound, by: Self.warmStepBytes) {
             reader.restrict(to: start..<min(start + UInt64(Self.warmStepBytes), range.upperBound))
-            let isStored: Bool
-            do throws(AccessError) { isStored = try await reader.warm() } catch {
-                throw Refusal(of: error)
-            }
+            let isStored = try await reader.warm()
             guard isStored else {
                 throw Refusal(
                     .diskFull,
@@ -292,7 +290,7 @@ final class CacheResponder: HTTPResponder {
     /// Sends a request that may not pass through this node to the cluster.
     ///
     /// - Throws: 403 if it has credentials, which clients don't carry to another host.
-    private func redirect(_ exchange: APIExchange) async throws(Refusal) {
+    private func redirect(_ exchange: APIExchange) async throws {
         let url = self.client.origin.clusterURL ?? ""
         guard !exchange.head.headers.contains("authorization"),
             let target = exchange.head.originForm, target.hasBytePrefix("/")
@@ -308,7 +306,8 @@ final class CacheResponder: HTTPResponder {
 
     /// Responds in plain text to a browser that opens a share link, in the files API's format for
     /// its paths, and in S3's for all others.
-    private static func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
+    private static func refuse(_ error: any Error, _ exchange: APIExchange) async {
+        let refusal = Refusal(of: error)
         if exchange.head.acceptsHTML, exchange.head.path.starts(with: "/s/".utf8) {
             return await exchange.refuse(refusal, contentType: "text/plain; charset=utf-8") {
                 Array("\(refusal.message)\n".utf8)

@@ -48,8 +48,8 @@ final class LeaseClient: Sendable {
     func present(
         _ received: HTTPRequest, body: RequestBody = .none, on loop: any EventLoop,
         deadline: Instant, isAbandoned: @escaping () -> Bool = { false }
-    ) async throws(Refusal) -> Answer {
-        guard !self.follower.isCutOff else { throw .cutOff("no edge is reachable") }
+    ) async throws -> Answer {
+        guard !self.follower.isCutOff else { throw Refusal.cutOff("no edge is reachable") }
         let head = received.head
         let label = head.method == .get ? Self.label(of: head) : nil
         let isShared = label != nil && head.isPublic && !head.headers.contains("authorization")
@@ -61,25 +61,22 @@ final class LeaseClient: Sendable {
                 request, body: body, expectsContinue: head.expectsContinue, deadline: deadline,
                 isAbandoned: { isAbandoned() || self.follower.isCutOff }, on: loop)
         } catch {
-            throw error == .bodySourceFailed ? Refusal(.incompleteBody) : .cutOff("\(error)")
+            throw error == .bodySourceFailed ? Refusal(.incompleteBody) : Refusal.cutOff("\(error)")
         }
         guard let label, response.head.headers.first(named: CacheHeader.lease) != nil else {
             return .response(response)
         }
         var lease: ContentLease
         do throws(CallError) { lease = try await response.message() } catch {
-            throw .cutOff("\(error)")
+            throw Refusal.cutOff("\(error)")
         }
-        let source: LeaseUse.Source
-        do throws(AccessError) { source = try self.storeContent(of: &lease, label: label) } catch {
-            throw Refusal(of: error)
-        }
+        let source = try self.storeContent(of: &lease, label: label)
         if isShared { self.follower.insert(lease, for: ReuseKey(head), requested: requested) }
         return .lease(lease, source)
     }
 
     /// Returns the request for the edge. It has all that the client may have signed.
-    private func outgoing(_ received: HTTPRequest, label: UInt64?, isShared: Bool) throws(Refusal)
+    private func outgoing(_ received: HTTPRequest, label: UInt64?, isShared: Bool) throws
         -> OutgoingRequest
     {
         let head = received.head

@@ -91,7 +91,7 @@ final class LeaseTransfer: ChunkSource {
         defer { self.state.withLock { $0.isRenewing = false } }
         let requested = self.loop.now
         let answer: LeaseClient.Answer
-        do throws(Refusal) {
+        do {
             answer = try await self.client.present(self.request, on: self.loop, deadline: deadline)
         } catch { return nil }
         switch answer {

@@ -100,10 +100,10 @@ final class EdgeRouter: HTTPResponder {
         let (head, hostNamesBucket) = (exchange.head, !exchange.bucketPrefix.isEmpty)
         let match = self.apis.first { type(of: $0).handles(head, hostNamesBucket: hostNamesBucket) }
         let api = match ?? (!hostNamesBucket && Self.isUnsignedPageLoad(head) ? self.web : self.s3)
-        do throws(Refusal) {
+        do {
             if isStarting { throw Refusal(.unavailable, cause: "node is starting") }
             if let wait = self.limits.admit(exchange) {
-                throw .tooMany("requests", waitSeconds: UInt64(wait.components.seconds + 1))
+                throw Refusal.tooMany("requests", waitSeconds: UInt64(wait.components.seconds + 1))
             }
             let isPublic =
                 match != nil
@@ -129,7 +129,7 @@ final class EdgeRouter: HTTPResponder {
             if match == nil, case .unknown(let name) = host { throw Self.unknownHost(name) }
             self.leases.begin(exchange, bucketPath: bucketPath)
             let isReused = isPublic ? try await self.leases.reuse(for: exchange) : false
-            if !isReused { await api.respond(to: exchange) }
+            if !isReused { try await api.respond(to: exchange) }
         } catch {
             await api.refuse(error, exchange)
         }

@@ -2,8 +2,8 @@
 // call. `ops/reference/openapi.yaml` is its reference. `Textbook/` adapts it to a second API.
 //
 // Start with `Routes.swift`, which lists every endpoint and its function. `FilesAPI` authenticates
-// and routes a request, and passes it to that function as a `FilesRequest`. Errors are thrown as
-// `Refusal`s, and sent as problem documents.
+// and routes a request, and passes it to that function as a `FilesRequest`. Whatever it throws is
+// sent as a problem document.
 
 import Catalog
 import DriveAccess
@@ -27,7 +27,7 @@ package struct FilesAPI: EdgeAPI {
     }
 
     package static func acceptsCompressedBody(_ head: RequestHead) -> Bool {
-        do throws(Refusal) {
+        do {
             return try Self.route(head, isSignedIn: true).0.acceptsCompressedBody
         } catch { return false }
     }
@@ -58,7 +58,7 @@ package struct FilesAPI: EdgeAPI {
         self.mayUseSession = mayUseSession
     }
 
-    package func respond(to exchange: APIExchange) async {
+    package func respond(to exchange: APIExchange) async throws {
         let isDownloadURL = Link.isDriveFile(exchange.head.path)
         if isDownloadURL {
             if await DownloadURLOperations.allowAnyOrigin(exchange) { return }
@@ -68,59 +68,55 @@ package struct FilesAPI: EdgeAPI {
         {
             return
         }
-        do throws(Refusal) {
-            let document = try await Self.takeTokenFromBody(of: exchange)
-            // A signed URL is the only credential of its request, so all its restrictions apply.
-            let isSigned = isDownloadURL || Link.isPresent(in: exchange.head.query)
-            let signedURL = isSigned ? try await self.urls.authenticate(exchange) : nil
-            let signedIn =
-                isSigned
-                ? nil
-                : try await self.users.user(
-                    asking: exchange, allowsSetup: true, deadline: exchange.deadline)
-            let (route, captures) = try Self.route(exchange.head, isSignedIn: signedIn != nil)
-            if signedIn?.needsTwoFactor == true, !route.isForSetup {
-                throw UserAuthenticator.twoFactorRequired
+        let document = try await Self.takeTokenFromBody(of: exchange)
+        // A signed URL is the only credential of its request, so all its restrictions apply.
+        let isSigned = isDownloadURL || Link.isPresent(in: exchange.head.query)
+        let signedURL = isSigned ? try await self.urls.authenticate(exchange) : nil
+        let signedIn =
+            isSigned
+            ? nil
+            : try await self.users.user(
+                asking: exchange, allowsSetup: true, deadline: exchange.deadline)
+        let (route, captures) = try Self.route(exchange.head, isSignedIn: signedIn != nil)
+        if signedIn?.needsTwoFactor == true, !route.isForSetup {
+            throw UserAuthenticator.twoFactorRequired
+        }
+        if !isSigned, route.audience != .anyone {
+            guard signedIn != nil else { throw Refusal.notSignedIn }
+            if UserAuthenticator.isFromCookie(exchange.head) {
+                try self.checkCookieRequest(exchange)
             }
-            if !isSigned, route.audience != .anyone {
-                guard signedIn != nil else { throw .notSignedIn }
-                if UserAuthenticator.isFromCookie(exchange.head) {
-                    try self.checkCookieRequest(exchange)
-                }
+        }
+        // Clients learn of their cache node without a request of its own.
+        if signedIn != nil,
+            let origin = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
+        {
+            exchange.extendHeaders { $0.addChecked(Self.cacheNodeHeader, origin) }
+        }
+        var request = try FilesRequest(
+            exchange, self.drives, self.accounts, self.users, self.urls, signedIn, signedURL,
+            captures, self.budgets)
+        defer { request.memory.release() }
+        request.receivedDocument = document
+        if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
+        try await request.require(route.audience)
+        do { try await route.operation(request) } catch {
+            // A leader refuses an administrator's old session like any other user's.
+            if Refusal(of: error) == .notAdministrator {
+                try await request.require(.administrators)
             }
-            // Clients learn of their cache node without a request of its own.
-            if signedIn != nil,
-                let origin = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
-            {
-                exchange.extendHeaders { $0.addChecked(Self.cacheNodeHeader, origin) }
-            }
-            var request = try FilesRequest(
-                exchange, self.drives, self.accounts, self.users, self.urls, signedIn, signedURL,
-                captures, self.budgets)
-            defer { request.memory.release() }
-            request.receivedDocument = document
-            if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
-            try await request.require(route.audience)
-            do throws(Refusal) { try await route.operation(request) } catch {
-                // A leader refuses an administrator's old session like any other user's.
-                if error == .notAdministrator { try await request.require(.administrators) }
-                throw error
-            }
-        } catch {
-            await self.refuse(error, exchange)
+            throw error
         }
     }
 
     /// Authenticates a textbook call by the `auth_token` in its body. Returns the body if it was
     /// read.
-    private static func takeTokenFromBody(
-        of exchange: APIExchange
-    ) async throws(Refusal) -> JSONBody? {
+    private static func takeTokenFromBody(of exchange: APIExchange) async throws -> JSONBody? {
         guard FilesRoute.mayHaveTokenInBody(exchange.head) else { return nil }
         let document = try await FilesRequest.readDocument(
             of: exchange, limitBytes: TextbookOperations.documentLimitBytes)
         // Without a token, these calls must not fall back to a cookie.
-        guard let token = try document.text("auth_token") else { throw .notSignedIn }
+        guard let token = try document.text("auth_token") else { throw Refusal.notSignedIn }
         exchange.addBearerToken(token)
         return document
     }
@@ -147,7 +143,7 @@ package struct FilesAPI: EdgeAPI {
 
     private static func route(
         _ head: RequestHead, isSignedIn: Bool
-    ) throws(Refusal) -> (FilesRoute, [String]) {
+    ) throws -> (FilesRoute, [String]) {
         let (routes, prefix) =
             if head.path.starts(with: Self.pathPrefix) {
                 (FilesRoute.all, Self.pathPrefix.count)
@@ -161,7 +157,7 @@ package struct FilesAPI: EdgeAPI {
             .split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: true)
         {
             guard let text = FilesRequest.text(segment) else {
-                throw .invalid("path", "The URL's path is not percent-encoded UTF-8")
+                throw Refusal.invalid("path", "The URL's path is not percent-encoded UTF-8")
             }
             path.append(text)
         }
@@ -174,16 +170,17 @@ package struct FilesAPI: EdgeAPI {
         let found = known.first { $0.0.method == head.method }
         if let found { return found }
         // Unauthenticated clients learn only how to sign in.
-        guard isSignedIn else { throw .notSignedIn }
+        guard isSignedIn else { throw Refusal.notSignedIn }
         guard !known.isEmpty else {
             throw Refusal(.notFound, code: "no-such-endpoint", "The files API has no such endpoint")
         }
-        throw .methodNotAllowed(but: known.map { $0.0.method.description }.joined(separator: ", "))
+        throw Refusal.methodNotAllowed(
+            but: known.map { $0.0.method.description }.joined(separator: ", "))
     }
 
     /// Protects against cross-site request forgery, since browsers add cookies to cross-site
     /// requests.
-    private func checkCookieRequest(_ exchange: APIExchange) throws(Refusal) {
+    private func checkCookieRequest(_ exchange: APIExchange) throws {
         let head = exchange.head
         if head.headers.contains("upgrade") { try self.checkSocket(exchange) }
         // A cross-site request can't set `X-Requested-With` without a preflight.
@@ -198,7 +195,7 @@ package struct FilesAPI: EdgeAPI {
 
     /// Checks a WebSocket's origin. Browsers let any page open one, and leave this check to the
     /// server.
-    private func checkSocket(_ exchange: APIExchange) throws(Refusal) {
+    private func checkSocket(_ exchange: APIExchange) throws {
         guard let origin = exchange.head.headers.text("origin") else { return }
         let host = String(decoding: exchange.host ?? [], as: UTF8.self)
         // TLS may end at a proxy that the node wasn't told about.
@@ -213,9 +210,9 @@ package struct FilesAPI: EdgeAPI {
         }
     }
 
-    package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
+    package func refuse(_ error: any Error, _ exchange: APIExchange) async {
         let refusal = ClusterOperations.explain(
-            refusal, of: exchange.head, in: self.drives.objects.metadata.cluster)
+            Refusal(of: error), of: exchange.head, in: self.drives.objects.metadata.cluster)
         if refusal.status == .unauthorized {
             exchange.extendHeaders {
                 $0.addChecked("WWW-Authenticate", "Bearer realm=\"holdfast\"")

@@ -6,7 +6,7 @@ import HTTPSyntax
 extension FilesRequest {
     /// Throws 403 unless the request is from an audience. If only a recent sign-in is missing, the
     /// error has the type upon which clients ask for the password.
-    func require(_ audience: FilesRoute.Audience) async throws(Refusal) {
+    func require(_ audience: FilesRoute.Audience) async throws {
         let outOfScope = Refusal(
             .forbidden, code: "forbidden",
             "App passwords and scoped sessions can't do this. Sign in with your password")
@@ -19,18 +19,18 @@ extension FilesRequest {
             guard let signedIn, signedIn.session.mayManageAccount else { throw outOfScope }
             guard audience != .users else { return }
             guard audience == .recentSignIn || signedIn.user.isAdministrator else {
-                throw .notAdministrator
+                throw Refusal.notAdministrator
             }
             let isRecent = try await self.users.isRecentlyAuthenticated(
                 signedIn.session, of: self.exchange, deadline: self.deadline)
-            guard isRecent else { throw .reauthenticationRequired }
+            guard isRecent else { throw Refusal.reauthenticationRequired }
         }
     }
 
     /// Returns whether an administrator's unscoped session sent the request.
     ///
     /// - Throws: 403 if it did, but needs a recent sign-in.
-    func actsAsAdministrator() async throws(Refusal) -> Bool {
+    func actsAsAdministrator() async throws -> Bool {
         guard let signedIn, signedIn.user.isAdministrator, signedIn.session.mayManageAccount else {
             return false
         }

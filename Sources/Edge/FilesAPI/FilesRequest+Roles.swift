@@ -12,7 +12,7 @@ extension FilesRequest {
     ///   - files: The items on which the role is required.
     func drive(
         _ name: BucketName, requiring role: DriveRole? = nil, on files: FileReference...
-    ) throws(Refusal) -> DriveHandle<Refusal> {
+    ) throws -> DriveHandle<Refusal> {
         DriveHandle(name, of: self.drives, for: try self.subject, deadline: self.deadline) {
             guard let role else { return Refusal(of: $0) }
             return await self.refusal($0, as: role, on: files)
@@ -21,9 +21,9 @@ extension FilesRequest {
 
     /// Runs a call that requires a role on some items, which need not exist.
     func perform<Value>(
-        as role: DriveRole, on files: FileReference..., call: () async throws(DriveError) -> Value
-    ) async throws(Refusal) -> Value {
-        do throws(DriveError) { return try await call() } catch {
+        as role: DriveRole, on files: FileReference..., call: () async throws -> Value
+    ) async throws -> Value {
+        do { return try await call() } catch let error as DriveError {
             throw await self.refusal(error, as: role, on: files)
         }
     }
@@ -43,7 +43,7 @@ extension FilesRequest {
     /// unknown.
     private func role(on file: FileReference) async -> DriveRole? {
         let subject: Subject
-        do throws(Refusal) { subject = try self.subject } catch { return nil }
+        do { subject = try self.subject } catch { return nil }
         var path = file.path
         while true {
             do throws(DriveError) {

@@ -37,7 +37,7 @@ struct FilesRequest {
         _ exchange: APIExchange, _ drives: DriveAccess, _ accounts: Accounts,
         _ users: UserAuthenticator, _ urls: DriveURLs, _ signedIn: SignedInUser?,
         _ signedURL: DriveURLs.Verified?, _ captures: [String], _ budgets: RequestMemory.Budgets
-    ) throws(Refusal) {
+    ) throws {
         self.exchange = exchange
         self.drives = DriveAccess(drives, lease: exchange.lease)
         var accounts = accounts
@@ -58,12 +58,12 @@ struct FilesRequest {
 
     /// Authenticates a long-running request again, since its session may be revoked and its teams
     /// may change. The result has a new deadline.
-    func renewed() async throws(Refusal) -> FilesRequest {
+    func renewed() async throws -> FilesRequest {
         var request = self
         request.deadline = self.exchange.loop.now + .seconds(10)
         request.signedIn = try await self.users.user(
             asking: self.exchange, deadline: request.deadline)
-        guard request.signedIn != nil else { throw .notSignedIn }
+        guard request.signedIn != nil else { throw Refusal.notSignedIn }
         return request
     }
 
@@ -81,14 +81,14 @@ struct FilesRequest {
 
     private static func parameters(
         _ query: ArraySlice<UInt8>?
-    ) throws(Refusal) -> [(name: String, value: String)] {
+    ) throws -> [(name: String, value: String)] {
         var parameters: [(name: String, value: String)] = []
         var names: Set<String> = []
         for parameter in QueryParameter.split(query ?? []) {
             guard let name = Self.text(parameter.name), let value = Self.text(parameter.value ?? [])
-            else { throw .invalid("query", "The URL's query is not percent-encoded UTF-8") }
+            else { throw Refusal.invalid("query", "The URL's query is not percent-encoded UTF-8") }
             guard names.insert(name).inserted else {
-                throw .invalid(name, "The parameter \(name) appears more than once")
+                throw Refusal.invalid(name, "The parameter \(name) appears more than once")
             }
             parameters.append((name, value))
         }
@@ -101,26 +101,22 @@ struct FilesRequest {
 
     // MARK: Reading from drives
 
-    func query<Q: Query>(_ query: Q) async throws(Refusal) -> Q.Answer {
-        do throws(DriveError) {
-            return try await self.drives.query(query, deadline: self.deadline)
-        } catch { throw Refusal(of: error) }
+    func query<Q: Query>(_ query: Q) async throws -> Q.Answer {
+        try await self.drives.query(query, deadline: self.deadline)
     }
 
     /// Looks up an item that the user can see. It may be in the trash.
     func find(
         _ file: FileReference, version: VersionID? = nil, withBytes: Bool = false
-    ) async throws(Refusal) -> FoundItem {
+    ) async throws -> FoundItem {
         let subject = try self.subject
-        do throws(DriveError) {
-            return try await self.drives.find(
-                file.path, version: version, in: file.drive, for: subject, withBytes: withBytes,
-                deadline: self.deadline)
-        } catch { throw Refusal(of: error) }
+        return try await self.drives.find(
+            file.path, version: version, in: file.drive, for: subject, withBytes: withBytes,
+            deadline: self.deadline)
     }
 
     /// Looks up an item, and throws 404 if it is in the trash.
-    func findPresent(_ file: FileReference) async throws(Refusal) -> LocatedItem {
+    func findPresent(_ file: FileReference) async throws -> LocatedItem {
         let place = try await self.find(file).place
         guard place.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
         return place
@@ -130,12 +126,12 @@ struct FilesRequest {
 
     /// The item whose ID is the first capture of the path.
     var file: FileReference {
-        get throws(Refusal) { try FileReference(id: self.captures[0], field: "id") }
+        get throws { try FileReference(id: self.captures[0], field: "id") }
     }
 
     var user: UserName {
-        get throws(Refusal) {
-            guard let signedIn else { throw .notSignedIn }
+        get throws {
+            guard let signedIn else { throw Refusal.notSignedIn }
             return signedIn.user.name
         }
     }
@@ -145,9 +141,9 @@ struct FilesRequest {
 
     /// The subject for permission checks in drives.
     var subject: Subject {
-        get throws(Refusal) {
+        get throws {
             if let signedURL { return signedURL.subject }
-            guard let signedIn else { throw .notSignedIn }
+            guard let signedIn else { throw Refusal.notSignedIn }
             var subject = signedIn.subject(at: self.address)
             subject.fencingToken = try FenceOperations.token(in: self.exchange.head)
             return subject
@@ -155,10 +151,8 @@ struct FilesRequest {
     }
 
     /// Returns the path and query of a signed URL for each target, which acts as the caller.
-    func sign(
-        _ targets: [DriveURLs.Target], _ terms: DriveURLs.Terms
-    ) async throws(Refusal) -> [String] {
-        guard let signedIn else { throw .notSignedIn }
+    func sign(_ targets: [DriveURLs.Target], _ terms: DriveURLs.Terms) async throws -> [String] {
+        guard let signedIn else { throw Refusal.notSignedIn }
         return try await self.urls.sign(targets, terms, for: signedIn, deadline: self.deadline)
     }
 
@@ -170,35 +164,36 @@ struct FilesRequest {
     func parameter(_ name: String) -> String? { self.query.first { $0.name == name }?.value }
 
     func number(_ name: String, in range: ClosedRange<Int>, default defaultValue: Int)
-        throws(Refusal) -> Int
+        throws -> Int
     {
         guard let text = self.parameter(name) else { return defaultValue }
         guard let number = Int(text), range.contains(number) else {
-            throw .invalid(
+            throw Refusal.invalid(
                 name, "\(name) must be a number from \(range.lowerBound) to \(range.upperBound)")
         }
         return number
     }
 
-    func flag(_ name: String) throws(Refusal) -> Bool {
+    func flag(_ name: String) throws -> Bool {
         switch self.parameter(name) {
         case nil, "false": return false
         case "true": return true
-        default: throw .invalid(name, "\(name) must be true or false")
+        default: throw Refusal.invalid(name, "\(name) must be true or false")
         }
     }
 
     /// Returns the precondition in `If-Match` or `If-None-Match`.
-    func precondition() throws(Refusal) -> ItemPrecondition {
+    func precondition() throws -> ItemPrecondition {
         guard let conditions = Conditions(self.exchange.head.headers) else {
-            throw .invalid("If-Match", "The condition is malformed")
+            throw Refusal.invalid("If-Match", "The condition is malformed")
         }
         guard conditions.unmodifiedSince == nil || conditions.match != nil else {
-            throw .invalid("If-Unmodified-Since", "Writes don't support this header. Use If-Match")
+            throw Refusal.invalid(
+                "If-Unmodified-Since", "Writes don't support this header. Use If-Match")
         }
         if conditions.noneMatch != nil {
             guard conditions.noneMatch == .any, conditions.match == nil else {
-                throw .invalid(
+                throw Refusal.invalid(
                     "If-None-Match", "Writes support only If-None-Match: *, without If-Match")
             }
             return .absent
@@ -208,7 +203,7 @@ struct FilesRequest {
         case .any: return .present
         case .tags(let tags):
             guard tags.count == 1 else {
-                throw .invalid(
+                throw Refusal.invalid(
                     "If-Match", "Writes support exactly one ETag, as the server returned it")
             }
             // An ETag that this server didn't issue matches no change.
@@ -244,7 +239,7 @@ struct FilesRequest {
     private static let documentLimitBytes = 64 << 10
 
     /// Reads a small JSON body.
-    func document() async throws(Refusal) -> JSONBody {
+    func document() async throws -> JSONBody {
         if let receivedDocument { return receivedDocument }
         return try await Self.readDocument(of: self.exchange, limitBytes: Self.documentLimitBytes)
     }
@@ -252,7 +247,7 @@ struct FilesRequest {
     /// Reads a JSON body that may be large, within the edge's memory budgets.
     ///
     /// - Parameter bufferBytes: The memory that the operation needs besides the document.
-    func document(limitBytes: Int, bufferBytes: Int = 0) async throws(Refusal) -> JSONBody {
+    func document(limitBytes: Int, bufferBytes: Int = 0) async throws -> JSONBody {
         if let receivedDocument { return receivedDocument }
         try Self.checkIsJSON(self.exchange)
         let bytes = try await self.largeBody(limitBytes: limitBytes)
@@ -262,20 +257,20 @@ struct FilesRequest {
     }
 
     /// Reads a whole body, once the edge has memory for it.
-    func largeBody(limitBytes: Int) async throws(Refusal) -> [UInt8] {
+    func largeBody(limitBytes: Int) async throws -> [UInt8] {
         let sizeBytes = Int(min(self.exchange.head.contentLength ?? .max, UInt64(limitBytes)))
         try await self.memory.reserve(forBodyOf: sizeBytes, by: try self.subject.user)
-        return try await Self.read(self.exchange, limitBytes: limitBytes, capacityBytes: sizeBytes)
+        return try await ExchangeBody(self.exchange, limitBytes: UInt64(limitBytes))
+            .collect(capacityBytes: sizeBytes)
     }
 
-    static func readDocument(
-        of exchange: APIExchange, limitBytes: Int
-    ) async throws(Refusal) -> JSONBody {
+    static func readDocument(of exchange: APIExchange, limitBytes: Int) async throws -> JSONBody {
         try self.checkIsJSON(exchange)
-        return try self.parse(try await self.read(exchange, limitBytes: limitBytes))
+        let body = ExchangeBody(exchange, limitBytes: UInt64(limitBytes))
+        return try self.parse(try await body.collect())
     }
 
-    private static func checkIsJSON(_ exchange: APIExchange) throws(Refusal) {
+    private static func checkIsJSON(_ exchange: APIExchange) throws {
         // Cross-site requests can send other types without a preflight.
         let type = exchange.head.headers.text("content-type")?.lowercased() ?? ""
         guard type.isEmpty || type.hasPrefix("application/json") else {
@@ -285,25 +280,9 @@ struct FilesRequest {
         }
     }
 
-    private static func read(
-        _ exchange: APIExchange, limitBytes: Int, capacityBytes: Int = 0
-    ) async throws(Refusal) -> [UInt8] {
-        let body = ExchangeBody(exchange, limitBytes: UInt64(limitBytes))
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(capacityBytes)
-        while true {
-            let next: [UInt8]
-            do throws(BodyError) { next = try await body.next(upTo: 64 << 10) } catch {
-                throw body.refusal ?? Refusal(of: error)
-            }
-            if next.isEmpty { return bytes }
-            bytes += next
-        }
-    }
-
-    private static func parse(_ bytes: [UInt8]) throws(Refusal) -> JSONBody {
+    private static func parse(_ bytes: [UInt8]) throws -> JSONBody {
         guard let document = JSONBody(parsing: bytes) else {
-            throw .invalid("body", "The body must be a JSON object")
+            throw Refusal.invalid("body", "The body must be a JSON object")
         }
         return document
     }
@@ -334,8 +313,8 @@ struct FilesRequest {
     ///
     /// - Parameter next: Returns the next bytes, or `nil` at the end.
     func respondStreaming(
-        contentType: String, _ next: () async throws(Refusal) -> ArraySlice<UInt8>?
-    ) async throws(Refusal) {
+        contentType: String, _ next: () async throws -> ArraySlice<UInt8>?
+    ) async throws {
         var headers = self.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "no-store")
         headers.addChecked("Content-Type", contentType)

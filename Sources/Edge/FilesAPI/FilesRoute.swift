@@ -4,7 +4,7 @@ import Primitives
 
 /// An endpoint of the files API, and the function that serves it.
 package struct FilesRoute: Sendable {
-    typealias Operation = @Sendable (FilesRequest) async throws(Refusal) -> Void
+    typealias Operation = @Sendable (FilesRequest) async throws -> Void
 
     package let method: Method
     /// The path after `/v1/`. `{}` matches one segment, and `{*}` all remaining ones.

@@ -11,41 +11,43 @@ struct JSONBody {
     private let value: JSONValue
     init(_ value: JSONValue) { self.value = value }
 
-    func text(_ name: String, limitBytes: Int = 4_096) throws(Refusal) -> String? {
+    func text(_ name: String, limitBytes: Int = 4_096) throws -> String? {
         guard let member = self.value[name], member != .null else { return nil }
-        guard let text = member.text else { throw .invalid(name, "\(name) must be a string") }
+        guard let text = member.text else {
+            throw Refusal.invalid(name, "\(name) must be a string")
+        }
         guard text.utf8.count <= limitBytes else {
-            throw .invalid(name, "\(name) must be at most \(limitBytes) bytes long")
+            throw Refusal.invalid(name, "\(name) must be at most \(limitBytes) bytes long")
         }
         return text
     }
 
-    func requiredText(_ name: String, limitBytes: Int = 4_096) throws(Refusal) -> String {
+    func requiredText(_ name: String, limitBytes: Int = 4_096) throws -> String {
         guard let text = try self.text(name, limitBytes: limitBytes) else {
-            throw .invalid(name, "\(name) is missing")
+            throw Refusal.invalid(name, "\(name) is missing")
         }
         return text
     }
 
     /// Returns a media type. An empty string counts as missing.
-    func mediaType(_ name: String) throws(Refusal) -> String? {
+    func mediaType(_ name: String) throws -> String? {
         guard let text = try self.text(name, limitBytes: CatalogLimits.mediaTypeBytes),
             !text.isEmpty
         else { return nil }
         // The value becomes a header whenever the file is served.
         guard text.utf8.allSatisfy({ (0x20...0x7e).contains($0) }) else {
-            throw .invalid(name, "\(name) must be a media type such as text/plain")
+            throw Refusal.invalid(name, "\(name) must be a media type such as text/plain")
         }
         return text
     }
 
-    func flag(_ name: String) throws(Refusal) -> Bool { try self.choice(name) ?? false }
+    func flag(_ name: String) throws -> Bool { try self.choice(name) ?? false }
 
-    func choice(_ name: String) throws(Refusal) -> Bool? {
+    func choice(_ name: String) throws -> Bool? {
         switch self.value[name] {
         case nil, .null: return nil
         case .bool(let flag): return flag
-        default: throw .invalid(name, "\(name) must be true or false")
+        default: throw Refusal.invalid(name, "\(name) must be true or false")
         }
     }
 
@@ -53,67 +55,67 @@ struct JSONBody {
 
     /// Rejects all other members. A request that grants access calls this, so that a misspelled or
     /// unsupported restriction isn't silently dropped.
-    func allow(only names: [String]) throws(Refusal) {
+    func allow(only names: [String]) throws {
         guard let unknown = self.value.names?.first(where: { !names.contains($0) }) else { return }
-        throw .invalid(unknown, "Unknown member. This request supports only \(names)")
+        throw Refusal.invalid(unknown, "Unknown member. This request supports only \(names)")
     }
 
     /// Returns a whole number, which may be given as a string of digits.
-    func number(_ name: String) throws(Refusal) -> UInt64? {
+    func number(_ name: String) throws -> UInt64? {
         switch self.value[name] {
         case nil, .null: return nil
         case .number(let digits), .text(let digits):
             if let number = UInt64(digits) { return number }
         default: break
         }
-        throw .invalid(name, "\(name) must be a whole number")
+        throw Refusal.invalid(name, "\(name) must be a whole number")
     }
 
-    func document(_ name: String) throws(Refusal) -> JSONBody? {
+    func document(_ name: String) throws -> JSONBody? {
         guard let member = self.value[name], member != .null else { return nil }
-        guard member.names != nil else { throw .invalid(name, "\(name) must be an object") }
+        guard member.names != nil else { throw Refusal.invalid(name, "\(name) must be an object") }
         return JSONBody(member)
     }
 
-    func list(_ name: String, limit: Int) throws(Refusal) -> [JSONValue]? {
+    func list(_ name: String, limit: Int) throws -> [JSONValue]? {
         guard let member = self.value[name], member != .null else { return nil }
         guard case .array(let values) = member else {
-            throw .invalid(name, "\(name) must be an array")
+            throw Refusal.invalid(name, "\(name) must be an array")
         }
         guard values.count <= limit else {
-            throw .invalid(name, "\(name) can have at most \(limit) entries")
+            throw Refusal.invalid(name, "\(name) can have at most \(limit) entries")
         }
         return values
     }
 
     /// Returns an array's elements, or a single value as an array.
-    func members(_ name: String, limit: Int) throws(Refusal) -> [JSONValue] {
+    func members(_ name: String, limit: Int) throws -> [JSONValue] {
         guard let member = self.value[name], member != .null else { return [] }
         if case .array = member { return try self.list(name, limit: limit) ?? [] }
         return [member]
     }
 
-    func role(_ name: String) throws(Refusal) -> DriveRole? {
+    func role(_ name: String) throws -> DriveRole? {
         guard let word = try self.text(name) else { return nil }
         guard let role = DriveRole.allCases.first(where: { "\($0)" == word }) else {
             let roles = DriveRole.allCases.map { "\($0)" }.joined(separator: ", ")
-            throw .invalid(name, "\(name) must be one of \(roles)")
+            throw Refusal.invalid(name, "\(name) must be one of \(roles)")
         }
         return role
     }
 
     /// Returns an ISO 8601 time in nanoseconds since 1970.
-    func time(_ name: String) throws(Refusal) -> Int64? {
+    func time(_ name: String) throws -> Int64? {
         guard let text = try self.text(name) else { return nil }
         guard let time = ISOTime.nanoseconds(of: text) else {
-            throw .invalid(name, "\(name) must be a time such as 2026-11-20T09:00:00Z")
+            throw Refusal.invalid(name, "\(name) must be a time such as 2026-11-20T09:00:00Z")
         }
         return time
     }
 
-    func user(_ name: String) throws(Refusal) -> UserName {
+    func user(_ name: String) throws -> UserName {
         guard let user = UserName(try self.requiredText(name)) else {
-            throw .invalid(name, "Enter a \(name) such as ada: \(UserName.rule)")
+            throw Refusal.invalid(name, "Enter a \(name) such as ada: \(UserName.rule)")
         }
         return user
     }

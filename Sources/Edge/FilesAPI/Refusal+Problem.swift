@@ -27,10 +27,3 @@ extension Refusal {
         .unauthorized, code: "not-signed-in",
         "Sign in with POST /v1/sessions, and send the token as Authorization: Bearer TOKEN")
 }
-
-/// Runs a call into a lower layer, and converts its error to a `Refusal`.
-func mappingErrors<Value, Failure: RefusalConvertible>(
-    _ call: () async throws(Failure) -> Value
-) async throws(Refusal) -> Value {
-    do throws(Failure) { return try await call() } catch { throw error.refusal }
-}

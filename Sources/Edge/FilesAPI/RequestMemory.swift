@@ -41,7 +41,7 @@ final class RequestMemory {
     /// Waits for the memory to receive a body. A request calls it once.
     ///
     /// - Throws: 503 if there is none in time.
-    func reserve(forBodyOf sizeBytes: Int, by user: UserName) async throws(Refusal) {
+    func reserve(forBodyOf sizeBytes: Int, by user: UserName) async throws {
         let window = self.exchange.head.hasContentEncoding ? min(sizeBytes, Self.windowBytes) : 0
         try await self.reserve(sizeBytes + window, from: self.budgets.bodies, by: user)
     }
@@ -52,7 +52,7 @@ final class RequestMemory {
     /// - Throws: 503 if there is none in time.
     func reserve(
         forDocumentOf sizeBytes: Int, bufferBytes: Int = 0, by user: UserName
-    ) async throws(Refusal) {
+    ) async throws {
         let overhead = min(Self.parsedBytesPerByte * sizeBytes, Self.maxParsingOverheadBytes)
         try await self.reserve(
             sizeBytes + overhead + bufferBytes, from: self.budgets.work, by: user)
@@ -60,7 +60,7 @@ final class RequestMemory {
 
     private func reserve(
         _ sizeBytes: Int, from budget: FairBudget, by user: UserName
-    ) async throws(Refusal) {
+    ) async throws {
         let loop = self.exchange.loop
         guard
             let reservation = await budget.take(

@@ -43,8 +43,8 @@ extension APIExchange {
     /// - Parameter lengthBytes: The length of the uncompressed body, or `nil` if it is unknown.
     package func stream(
         _ status: Status, _ headers: HeaderBlock, lengthBytes: UInt64?, as coding: ContentCoding?,
-        _ next: () async throws(Refusal) -> ArraySlice<UInt8>?
-    ) async throws(Refusal) {
+        _ next: () async throws -> ArraySlice<UInt8>?
+    ) async throws {
         var headers = headers
         let chosen = coding.map { Self.compressor(for: $0, &headers) }
         guard self.head.method != .head else {
@@ -55,7 +55,7 @@ extension APIExchange {
             return try await self.stream(status, headers, lengthBytes: lengthBytes, next)
         }
         var isAtEnd = false
-        try await self.stream(status, headers, lengthBytes: nil) { () throws(Refusal) in
+        try await self.stream(status, headers, lengthBytes: nil) {
             guard !isAtEnd else { return nil }
             var piece: ArraySlice<UInt8> = []
             while !isAtEnd, piece.count < Self.compressedPieceBytes {

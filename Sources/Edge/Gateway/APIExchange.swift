@@ -113,7 +113,7 @@ package final class APIExchange {
     }
 
     /// Adds the `x-amz-` parameters of the URL as headers, after its signature was verified.
-    func addSignedParameters() throws(Refusal) {
+    func addSignedParameters() throws {
         self.head = try self.head.addingSignedParameters()
     }
 
@@ -136,8 +136,8 @@ package final class APIExchange {
         _ check: @escaping @Sendable (_ deadline: Instant) async throws -> Bool
     ) {
         self.lease.require(.credential, hasGracePeriod: hasGracePeriod) { deadline in
-            do { return try await check(deadline) } catch let refusal as Refusal
-                where refusal.status.rawValue < 500
+            do { return try await check(deadline) } catch
+                where Refusal(of: error).status.rawValue < 500
             {
                 return false
             }
@@ -154,7 +154,7 @@ package final class APIExchange {
     ///
     /// - Throws: 415 with the codings to use instead (RFC 9110 §12.5.3), or 400 for a bad
     ///   length.
-    package func decodeBody(isAllowed: Bool) throws(Refusal) {
+    package func decodeBody(isAllowed: Bool) throws {
         let isZstd = self.head.headers.combined("content-encoding").map {
             String(decoding: $0, as: UTF8.self).lowercased() == ContentCoding.zstd.rawValue
         }
@@ -162,7 +162,7 @@ package final class APIExchange {
         else {
             let usable = isAllowed && isZstd != true ? ContentCoding.zstd.rawValue : "identity"
             self.extendHeaders { $0.addChecked("Accept-Encoding", usable) }
-            throw .encodedContent
+            throw Refusal.encodedContent
         }
         self.compressedBody = body
         self.head = self.head.with(contentLength: body.lengthBytes)
@@ -271,7 +271,7 @@ package final class APIExchange {
     package func stream(
         _ status: Status, _ headers: consuming HeaderBlock, _ body: OutgoingRanges,
         of reader: ObjectReader, as use: LeaseUse? = nil
-    ) async throws(Refusal) {
+    ) async throws {
         var headers = consume headers
         let parts: [MultipartRanges.Part]
         let suffix: [UInt8]
@@ -287,7 +287,7 @@ package final class APIExchange {
             reader.restrict(to: part.range)
             var slice: ArraySlice<UInt8>?
             do throws(AccessError) { slice = try await reader.next() } catch {
-                guard position > 0 else { throw Refusal(of: error) }
+                guard position > 0 else { throw error }
                 return self.cut("\(error)")
             }
             do throws(HTTPExchangeError) {
@@ -328,8 +328,8 @@ package final class APIExchange {
     /// - Throws: The error of the first call to `next`.
     package func stream(
         _ status: Status, _ headers: HeaderBlock, lengthBytes: UInt64?,
-        _ next: () async throws(Refusal) -> ArraySlice<UInt8>?
-    ) async throws(Refusal) {
+        _ next: () async throws -> ArraySlice<UInt8>?
+    ) async throws {
         var slice = try await next()
         guard await self.mayRespond(status) else { return }
         do throws(HTTPExchangeError) {
@@ -337,8 +337,9 @@ package final class APIExchange {
             try self.exchange.start(OutgoingResponse(status, headers: headers), length: lengthBytes)
             while let bytes = slice.take() {
                 try await self.write(bytes)
-                do throws(Refusal) { slice = try await next() } catch {
-                    return self.cut(error.cause ?? error.message)
+                do { slice = try await next() } catch {
+                    let refusal = Refusal(of: error)
+                    return self.cut(refusal.cause ?? refusal.message)
                 }
             }
             try self.exchange.finish()
@@ -350,7 +351,7 @@ package final class APIExchange {
     /// Upgrades the connection to WebSocket. Returns `nil` if the connection has failed.
     ///
     /// - Throws: 400 if the request isn't a WebSocket handshake.
-    package func switchToWebSocket() async throws(Refusal) -> WebSocketConnection? {
+    package func switchToWebSocket() async throws -> WebSocketConnection? {
         let headers = self.head.headers
         guard self.head.method == .get, headers.text("upgrade")?.lowercased() == "websocket",
             headers.text("sec-websocket-version") == "13",

@@ -34,26 +34,23 @@ package struct Authority: Sendable {
     /// - Throws: 403 if the action isn't allowed, or 404 if the bucket doesn't exist.
     package func authorize(
         _ principal: Principal, to action: String, _ resource: Resource, for exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let name = resource.bucket
-        do throws(AccessError) {
-            let bucket = try await self.access.buckets.cachedBucket(
-                name, deadline: exchange.deadline)
-            if Self.allows(principal, to: action, resource, ownedBy: bucket.owner) { return }
-            guard bucket.isDrive, let role = Self.roleInDrives(for: action),
-                let subject = principal.subject(at: "")
-            else { throw AccessError.forbidden }
-            // Created before the query, so that the subject ages while the query waits.
-            let live = LiveSubject(subject, self.access)
-            guard try await self.has(subject, role, in: name, deadline: exchange.deadline) else {
-                throw AccessError.forbidden
-            }
-            exchange.lease.require(role == .viewer ? .readPermission : .writePermission) {
-                deadline in
-                let subject = try await live.latest(deadline: deadline)
-                return try await self.has(subject, role, in: name, deadline: deadline)
-            }
-        } catch { throw Refusal(of: error) }
+        let bucket = try await self.access.buckets.cachedBucket(name, deadline: exchange.deadline)
+        if Self.allows(principal, to: action, resource, ownedBy: bucket.owner) { return }
+        guard bucket.isDrive, let role = Self.roleInDrives(for: action),
+            let subject = principal.subject(at: "")
+        else { throw AccessError.forbidden }
+        // Created before the query, so that the subject ages while the query waits.
+        let live = LiveSubject(subject, self.access)
+        guard try await self.has(subject, role, in: name, deadline: exchange.deadline) else {
+            throw AccessError.forbidden
+        }
+        exchange.lease.require(role == .viewer ? .readPermission : .writePermission) {
+            deadline in
+            let subject = try await live.latest(deadline: deadline)
+            return try await self.has(subject, role, in: name, deadline: deadline)
+        }
     }
 
     /// Checks that a principal may create a bucket.
@@ -64,31 +61,29 @@ package struct Authority: Sendable {
     /// - Throws: 403 if the user lacks the permission.
     package func authorizeCreation(
         of name: BucketName, by principal: Principal, deadline: Instant
-    ) async throws(Refusal) {
+    ) async throws {
         guard principal.accessKey?.id.isFromOperator != true,
             let user = UserName(principal.owner.text)
         else { return }
         var refusal = Refusal(.forbidden, "Ask an administrator for permission to create buckets")
-        do throws(AccessError) {
-            let metadata = self.access.metadata
-            // Only an operator can create a key for an owner without an account.
-            guard
-                let account = try await metadata.query(UserQuery(user), deadline: deadline).found,
-                !account.mayCreateBuckets
-            else { return }
-            if account.isAdministrator {
-                // An access key was created after a recent sign-in.
-                guard let token = principal.session else { return }
-                let query = UserSessionQuery(token, in: user.slot)
-                let found = try await metadata.query(query, deadline: deadline).found
-                let now = self.access.metadata.cluster.clock.time
-                if found?.actsAsAdministrator(at: now) == true { return }
-                refusal = .reauthenticationRequired
-            }
-            if try await metadata.query(BucketQuery(name), deadline: deadline).found != nil {
-                return
-            }
-        } catch { throw Refusal(of: error) }
+        let metadata = self.access.metadata
+        // Only an operator can create a key for an owner without an account.
+        guard
+            let account = try await metadata.query(UserQuery(user), deadline: deadline).found,
+            !account.mayCreateBuckets
+        else { return }
+        if account.isAdministrator {
+            // An access key was created after a recent sign-in.
+            guard let token = principal.session else { return }
+            let query = UserSessionQuery(token, in: user.slot)
+            let found = try await metadata.query(query, deadline: deadline).found
+            let now = self.access.metadata.cluster.clock.time
+            if found?.actsAsAdministrator(at: now) == true { return }
+            refusal = .reauthenticationRequired
+        }
+        if try await metadata.query(BucketQuery(name), deadline: deadline).found != nil {
+            return
+        }
         throw refusal
     }
 

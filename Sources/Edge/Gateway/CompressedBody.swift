@@ -22,7 +22,7 @@ final class CompressedBody {
     /// Returns `nil` if the edge is decoding too many bodies.
     ///
     /// - Throws: 400 if the stated length is malformed or too large.
-    init?(_ head: RequestHead, _ budget: CompressionBudget) throws(Refusal) {
+    init?(_ head: RequestHead, _ budget: CompressionBudget) throws {
         let text = head.headers.text(ContentCoding.decodedLengthHeader)
         let length = text.flatMap { UInt64($0) }
         guard text == nil || length != nil else {

@@ -119,7 +119,7 @@ package struct CrossOriginGate: Sendable {
     /// - Throws: 400 for an incomplete preflight, or 403 if no rule allows it.
     package func apply(
         to exchange: APIExchange, bucketPath path: ArraySlice<UInt8>
-    ) async throws(Refusal) -> Bool {
+    ) async throws -> Bool {
         let isPreflight = exchange.head.method == .options
         guard isPreflight || exchange.head.headers.contains("origin"),
             let bucket = Self.bucket(at: path)

@@ -20,7 +20,7 @@ extension Validators {
     /// Creates the validators for conditional requests on an object.
     ///
     /// - Throws: 500 if the stored ETag is invalid.
-    package init(of head: ObjectHead) throws(Refusal) {
+    package init(of head: ObjectHead) throws {
         guard let tag = ETag(head.etag.text) else {
             throw Refusal(.internalError, cause: "invalid stored ETag \(head.etag)")
         }

@@ -27,11 +27,13 @@ package protocol EdgeAPI: Sendable {
     /// default, none may.
     static func acceptsCompressedBody(_ head: RequestHead) -> Bool
 
-    /// Serves a request that `handles(_:)` accepted, and sends its own error responses.
-    func respond(to exchange: APIExchange) async
+    /// Serves a request that `handles(_:)` accepted.
+    ///
+    /// - Throws: Any error, which the router passes to `refuse`.
+    func respond(to exchange: APIExchange) async throws
 
-    /// Sends an error response in this API's format.
-    func refuse(_ refusal: Refusal, _ exchange: APIExchange) async
+    /// Sends the response for an error, in this API's format. See `Refusal.init(of:)`.
+    func refuse(_ error: any Error, _ exchange: APIExchange) async
 }
 
 extension EdgeAPI {

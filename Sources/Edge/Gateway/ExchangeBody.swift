@@ -40,6 +40,20 @@ package final class ExchangeBody: BodySource {
         return count
     }
 
+    /// Reads the whole body into memory.
+    ///
+    /// - Parameter capacityBytes: The expected size, if it is known.
+    package func collect(capacityBytes: Int = 0) async throws -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(capacityBytes)
+        do {
+            while case let next = try await self.next(upTo: 64 << 10), !next.isEmpty {
+                bytes += next
+            }
+        } catch { throw self.refusal ?? error }
+        return bytes
+    }
+
     private func take(_ count: Int) throws(BodyError) {
         guard UInt64(count) <= self.remainingBytes else {
             self.refusal = Refusal(.bodyTooLarge)

@@ -22,7 +22,7 @@ package enum FileResponse {
         _ found: FoundItem, in drive: BucketName, for subject: Subject, of drives: DriveAccess,
         to exchange: APIExchange, isDownload: Bool = false, mayCompress: Bool = false,
         modified stated: Timestamp? = nil, etag: String? = nil
-    ) async throws(Refusal) {
+    ) async throws {
         let audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
         audit(exchange.auditAddress(exchange.clientAddress), 1, exchange.loop)
         exchange.leaseDraft?.audit = audit

@@ -16,15 +16,12 @@ package enum FolderResponse {
     package static func serveZip(
         of folder: LocatedItem, in drive: BucketName, for subject: Subject, _ drives: DriveAccess,
         to exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
         let name = self.name(of: folder, in: drive)
-        let prepared: ZipDownload?
-        do throws(DriveError) {
-            prepared = try await ZipDownload.prepare(
-                folder, named: name, in: drive, for: subject, drives, on: exchange.loop)
-        } catch { throw Refusal(of: error) }
+        let prepared = try await ZipDownload.prepare(
+            folder, named: name, in: drive, for: subject, drives, on: exchange.loop)
         guard let archive = prepared else {
             throw Refusal(
                 .protocolSpecific, status: .conflict,
@@ -50,17 +47,15 @@ package enum FolderResponse {
         let download = PlannedDownload(.one(range), etag: tag, sizeBytes: size)
         if let refusal = await exchange.admitDownload?(download) { throw refusal }
         archive.restrict(to: range)
-        try await exchange.stream(status, headers, lengthBytes: length) { () throws(Refusal) in
-            do throws(DriveError) { return try await archive.next() } catch {
-                throw Refusal(of: error)
-            }
+        try await exchange.stream(status, headers, lengthBytes: length) {
+            try await archive.next()
         }
     }
 
     /// Returns the requested range, or `nil` for the whole archive.
     private static func range(
         of size: UInt64, _ tag: String, _ head: RequestHead
-    ) throws(Refusal) -> Range<UInt64>? {
+    ) throws -> Range<UInt64>? {
         guard head.headers.text("if-range").map({ $0 == tag }) ?? true,
             let text = head.headers.first("range"), let wanted = RangeRequest(text)
         else { return nil }
@@ -82,7 +77,7 @@ package enum FolderResponse {
     package static func serveTar(
         of folder: LocatedItem, in drive: BucketName, for subject: Subject, _ drives: DriveAccess,
         to exchange: APIExchange, includesHashes: Bool = false
-    ) async throws(Refusal) {
+    ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
         let name = self.name(of: folder, in: drive)
@@ -93,10 +88,7 @@ package enum FolderResponse {
             of: folder, named: name, in: drive, for: subject, drives, on: exchange.loop,
             includesHashes: includesHashes)
         try await exchange.stream(.ok, headers, lengthBytes: nil, as: exchange.generatedCoding) {
-            () throws(Refusal) in
-            do throws(DriveError) { return try await archive.next() } catch {
-                throw Refusal(of: error)
-            }
+            try await archive.next()
         }
     }
 

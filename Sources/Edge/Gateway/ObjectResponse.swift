@@ -43,26 +43,20 @@ package struct ObjectResponse: Sendable {
     ///   range is unsatisfiable.
     package func serve(
         _ object: HashedObject, of access: ObjectAccess, to exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         // Part boundaries are only available from a reader.
         if exchange.head.method == .head, self.part == nil {
-            let head: ObjectHead
-            do throws(AccessError) {
-                head = try await access.head(
-                    object, version: self.version, age: self.age, deadline: exchange.deadline)
-            } catch { throw Refusal(of: error) }
+            let head = try await access.head(
+                object, version: self.version, age: self.age, deadline: exchange.deadline)
             if let pending = try await self.begin(head, exchange, exchange.makeHeaders()) {
                 await exchange.respondToHead(
                     pending.status, pending.headers, length: pending.lengthBytes)
             }
             return
         }
-        let reader: ObjectReader
-        do throws(AccessError) {
-            reader = try await access.read(
-                object, version: self.version, age: self.age, on: exchange.loop,
-                deadline: exchange.deadline)
-        } catch { throw Refusal(of: error) }
+        let reader = try await access.read(
+            object, version: self.version, age: self.age, on: exchange.loop,
+            deadline: exchange.deadline)
         if self.part == nil, let table = exchange.leaseTable {
             return try await table.serve(reader, self, to: exchange)
         }
@@ -79,12 +73,10 @@ package struct ObjectResponse: Sendable {
     package func serve(
         _ version: FoundObject, in bucket: BucketName, of access: ObjectAccess,
         to exchange: APIExchange
-    ) async throws(Refusal) {
-        func open() async throws(Refusal) -> ObjectReader {
-            do throws(AccessError) {
-                return try await access.read(
-                    version, in: bucket, on: exchange.loop, deadline: exchange.deadline)
-            } catch { throw Refusal(of: error) }
+    ) async throws {
+        func open() async throws -> ObjectReader {
+            try await access.read(
+                version, in: bucket, on: exchange.loop, deadline: exchange.deadline)
         }
         if let table = exchange.leaseTable {
             return try await table.serve(try await open(), self, to: exchange)
@@ -101,8 +93,8 @@ package struct ObjectResponse: Sendable {
     func send(
         _ head: ObjectHead, _ part: RequestedPart? = nil, to exchange: APIExchange,
         headers: consuming HeaderBlock, as use: LeaseUse? = nil,
-        _ open: () async throws(Refusal) -> ObjectReader
-    ) async throws(Refusal) {
+        _ open: () async throws -> ObjectReader
+    ) async throws {
         guard var pending = try await self.begin(head, exchange, headers, part, use) else { return }
         if exchange.head.method == .head, pending.coding == nil {
             pending.headers.add(use, from: .memory)
@@ -122,22 +114,16 @@ package struct ObjectResponse: Sendable {
     private func sample(
         _ reader: ObjectReader, _ etag: ObjectETag, _ pending: PendingResponse,
         _ exchange: APIExchange, _ use: LeaseUse?
-    ) async throws(Refusal) {
-        func read() async throws(Refusal) -> ArraySlice<UInt8>? {
-            do throws(AccessError) { return try await reader.next() } catch {
-                throw Refusal(of: error)
-            }
-        }
-        var first = try await read()
+    ) async throws {
+        var first = try await reader.next()
         let coding =
             first?.withUnsafeBytes(Compressibility.looksRandom) == true ? nil : pending.coding
         var headers = pending.headers
         headers.add(etag: etag.with(coding))
         headers.add(use, from: reader.tier)
         try await exchange.stream(.ok, headers, lengthBytes: pending.lengthBytes, as: coding) {
-            () throws(Refusal) in
             if let first = first.take() { return first }
-            return try await read()
+            return try await reader.next()
         }
     }
 
@@ -158,7 +144,7 @@ package struct ObjectResponse: Sendable {
 
     private func requestedPart(
         of reader: ObjectReader, _ exchange: APIExchange
-    ) async throws(Refusal) -> RequestedPart? {
+    ) async throws -> RequestedPart? {
         guard let number = self.part else { return nil }
         guard !exchange.head.headers.contains("range") else {
             throw Refusal(
@@ -170,11 +156,9 @@ package struct ObjectResponse: Sendable {
             part.checksums = reader.head.checksums
             return part
         }
-        do throws(AccessError) {
-            part.checksums =
-                try await reader.listParts(from: number, limit: 1, deadline: exchange.deadline)
-                .first?.checksums ?? []
-        } catch { throw Refusal(of: error) }
+        part.checksums =
+            try await reader.listParts(from: number, limit: 1, deadline: exchange.deadline)
+            .first?.checksums ?? []
         return part
     }
 
@@ -189,7 +173,7 @@ package struct ObjectResponse: Sendable {
     /// - Throws: `.noSuchPart` if the object has no such part.
     package static func part(
         _ number: PartNumber, of head: ObjectHead, _ table: PartTable?
-    ) throws(Refusal) -> RequestedPart {
+    ) throws -> RequestedPart {
         guard self.isMultipart(head), let table else {
             guard number == .min else { throw Refusal(.noSuchPart) }
             return RequestedPart(range: 0..<head.size, partCount: nil)
@@ -209,7 +193,7 @@ package struct ObjectResponse: Sendable {
     }
 
     /// Throws `.noSuchVersion` unless the client may read this version.
-    func checkVersion(of head: ObjectHead) throws(Refusal) {
+    func checkVersion(of head: ObjectHead) throws {
         if let only = self.onlyVersion, only != Array(head.version.description.utf8) {
             throw Refusal(.noSuchVersion)
         }
@@ -233,7 +217,7 @@ package struct ObjectResponse: Sendable {
     private func begin(
         _ head: ObjectHead, _ exchange: APIExchange, _ headers: consuming HeaderBlock,
         _ part: RequestedPart? = nil, _ use: LeaseUse? = nil
-    ) async throws(Refusal) -> PendingResponse? {
+    ) async throws -> PendingResponse? {
         try self.checkVersion(of: head)
         var headers = consume headers
         let (coding, etag) = self.negotiate(head, exchange, &headers)

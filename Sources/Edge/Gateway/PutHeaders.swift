@@ -8,7 +8,7 @@ extension PutOptions {
     /// size and MD5.
     ///
     /// - Throws: 400 if a header is malformed or too long, or 501 for an unsupported precondition.
-    package init(_ head: RequestHead) throws(Refusal) {
+    package init(_ head: RequestHead) throws {
         self.init()
         self.attributes = try ObjectAttributes(head.headers)
         self.precondition = try ObjectPrecondition(head.headers)
@@ -32,7 +32,7 @@ extension ObjectAttributes {
     /// Parses the content type, the stored headers and the `x-amz-meta-` headers.
     ///
     /// - Throws: 400 if a value isn't UTF-8, or a size limit is exceeded.
-    package init(_ headers: Headers) throws(Refusal) {
+    package init(_ headers: Headers) throws {
         self.init()
         if let value = headers.combined("content-type"), !value.isEmpty {
             let text = try Self.text(value[...], of: "content-type")
@@ -69,9 +69,7 @@ extension ObjectAttributes {
         }
     }
 
-    private static func text(
-        _ value: ArraySlice<UInt8>, of name: String
-    ) throws(Refusal) -> String {
+    private static func text(_ value: ArraySlice<UInt8>, of name: String) throws -> String {
         guard let text = String(validating: value, as: UTF8.self) else {
             throw Refusal(.invalidArgument, "\(name) is not UTF-8")
         }
@@ -102,7 +100,7 @@ extension ObjectPrecondition {
     /// the write.
     ///
     /// - Throws: 400 if a header is malformed, or 501 if the catalog can't check the condition.
-    package init(_ headers: Headers) throws(Refusal) {
+    package init(_ headers: Headers) throws {
         guard let conditions = Conditions(headers) else {
             throw Refusal(.invalidArgument, "A conditional header is malformed")
         }

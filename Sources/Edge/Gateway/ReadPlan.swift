@@ -33,7 +33,7 @@ package enum ReadPlan: Equatable, Sendable {
         _ method: Method, _ headers: Headers, _ head: ObjectHead, etag: ObjectETag? = nil,
         ranges: RangeSupport = .single,
         part: Range<UInt64>? = nil, changed: Timestamp? = nil
-    ) throws(Refusal) {
+    ) throws {
         guard let conditions = Conditions(headers) else {
             throw Refusal(.invalidArgument, "A conditional header is malformed")
         }

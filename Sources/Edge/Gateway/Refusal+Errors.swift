@@ -3,17 +3,28 @@ import ClusterClient
 import DriveAccess
 import HTTPSyntax
 import ObjectAccess
+import Signing
 
-/// An error of a lower layer that an API can report to its client.
+/// An error that an API can report to its client.
 package protocol RefusalConvertible: Error {
     var refusal: Refusal { get }
 }
 
 extension AccessError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension AccountError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+extension BodyError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+extension ClusterError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension DriveError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+extension SigV4Refusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 
 extension Refusal {
+    /// Converts whatever a handler throws. An unknown error becomes a 500, and is only logged.
+    package init(of error: any Error) {
+        self =
+            error as? Refusal ?? (error as? any RefusalConvertible)?.refusal
+            ?? Refusal(.internalError, cause: "\(error)")
+    }
+
     package init(of error: DriveError) {
         switch error {
         case .refused(let reason): self.init(of: reason)

@@ -85,12 +85,12 @@ package final class RequestAuthenticator: Sendable {
     ///
     /// - Throws: A 4xx if the signature is missing or invalid, or 503 if the clock or metadata is
     ///   unavailable.
-    package func authenticate(_ exchange: APIExchange) async throws(Refusal) -> Requester {
-        do throws(Refusal) {
+    package func authenticate(_ exchange: APIExchange) async throws -> Requester {
+        do {
             let requester = try await self.verify(exchange)
             exchange.user = requester.principal.owner.text
             return requester
-        } catch { throw self.noting(error, exchange) }
+        } catch { throw self.noting(Refusal(of: error), exchange) }
     }
 
     private func noting(_ refusal: Refusal, _ exchange: APIExchange) -> Refusal {
@@ -100,15 +100,13 @@ package final class RequestAuthenticator: Sendable {
         return refusal
     }
 
-    private func verify(_ exchange: APIExchange) async throws(Refusal) -> Requester {
+    private func verify(_ exchange: APIExchange) async throws -> Requester {
         var request = SignableRequest(exchange.head)
         request.bucketPrefix = Array(exchange.bucketPrefix)
         let old: SigV2Claim?
         let new: SigV4Claim?
-        do throws(SigV4Refusal) {
-            old = try SigV2Claim.read(request)
-            new = old == nil ? try SigV4Claim.read(request, rules: self.rules) : nil
-        } catch { throw Refusal(of: error) }
+        old = try SigV2Claim.read(request)
+        new = old == nil ? try SigV4Claim.read(request, rules: self.rules) : nil
         if let old { return try await self.authenticate(old, exchange) }
         guard let claim = new else { throw Refusal(.forbidden) }
         try self.clock.requireSynchronized()
@@ -128,7 +126,7 @@ package final class RequestAuthenticator: Sendable {
 
     private func authenticate(
         _ claim: SigV2Claim, _ exchange: APIExchange
-    ) async throws(Refusal) -> Requester {
+    ) async throws -> Requester {
         try self.clock.requireSynchronized()
         if let refusal = claim.timeRefusal(now: self.environment.wallClock) {
             throw Refusal(of: refusal)
@@ -153,17 +151,17 @@ package final class RequestAuthenticator: Sendable {
     /// - Throws: A 4xx if the signature is invalid, or 503 if the clock or metadata is unavailable.
     package func signer(
         ofPolicy policy: String, _ field: (String) -> String?, for exchange: APIExchange
-    ) async throws(Refusal) -> Principal {
-        do throws(Refusal) {
+    ) async throws -> Principal {
+        do {
             let signer = try await self.verify(policy: policy, field, for: exchange)
             exchange.user = signer.owner.text
             return signer
-        } catch { throw self.noting(error, exchange) }
+        } catch { throw self.noting(Refusal(of: error), exchange) }
     }
 
     private func verify(
         policy: String, _ field: (String) -> String?, for exchange: APIExchange
-    ) async throws(Refusal) -> Principal {
+    ) async throws -> Principal {
         try self.clock.requireSynchronized()
         if let accessKey = field("awsaccesskeyid") {
             guard let signature = field("signature").flatMap({ Base64.decode($0) }),
@@ -174,10 +172,7 @@ package final class RequestAuthenticator: Sendable {
             guard let signer else { throw Refusal(.wrongSignature) }
             return signer
         }
-        let claim: SigV4FormClaim
-        do throws(SigV4Refusal) { claim = try SigV4FormClaim.read(field) } catch {
-            throw Refusal(of: error)
-        }
+        let claim = try SigV4FormClaim.read(field)
         let (principal, key) = try await self.key(of: claim.accessKey, claim.scope, for: exchange)
         guard claim.isValid(for: policy, key: key, using: OpenSSLPrimitives()) else {
             throw Refusal(.wrongSignature)
@@ -189,7 +184,7 @@ package final class RequestAuthenticator: Sendable {
     /// key is revoked later.
     private func signer(
         of accessKey: String, proving text: String, _ signature: [UInt8], for exchange: APIExchange
-    ) async throws(Refusal) -> Principal? {
+    ) async throws -> Principal? {
         exchange.requireCredential {
             try await self.signer(of: accessKey, proving: text, signature, deadline: $0) != nil
         }
@@ -199,7 +194,7 @@ package final class RequestAuthenticator: Sendable {
 
     private func signer(
         of accessKey: String, proving text: String, _ signature: [UInt8], deadline: Instant
-    ) async throws(Refusal) -> Principal? {
+    ) async throws -> Principal? {
         let unknown = SigV4Refusal.unknownAccessKey(accessKey)
         guard let id = AccessKeyID(accessKey) else { throw Refusal(of: unknown) }
         let text = Array(text.utf8)
@@ -207,21 +202,18 @@ package final class RequestAuthenticator: Sendable {
             throw Refusal(.invalidArgument, "The string to sign is too long")
         }
         let name = ProofName(accessKey: accessKey, sha256: SHA256.hash(text + signature))
-        let verdict: SigV2Verdict?
-        do throws(ClusterError) {
-            verdict = try await self.proofs.value(name, in: self.environment, deadline: deadline) {
-                () async throws(ClusterError) -> SigV2Verdict? in
-                let proof = try await self.cluster.checkSigV2(
-                    of: id, over: text, signature: signature, deadline: deadline)
-                switch proof {
-                case .valid(let key):
-                    let principal = try await self.principal(of: key, deadline: deadline)
-                    return principal.map { .holds($0) } ?? .unknownKey
-                case .invalid: return .differs
-                case .unknownKey: return .unknownKey
-                }
+        let verdict = try await self.proofs.value(name, in: self.environment, deadline: deadline) {
+            () async throws(ClusterError) -> SigV2Verdict? in
+            let proof = try await self.cluster.checkSigV2(
+                of: id, over: text, signature: signature, deadline: deadline)
+            switch proof {
+            case .valid(let key):
+                let principal = try await self.principal(of: key, deadline: deadline)
+                return principal.map { .holds($0) } ?? .unknownKey
+            case .invalid: return .differs
+            case .unknownKey: return .unknownKey
             }
-        } catch { throw Refusal(of: error) }
+        }
         switch verdict {
         case .holds(let principal): return principal
         case .differs: return nil
@@ -244,7 +236,7 @@ package final class RequestAuthenticator: Sendable {
     /// Looks up a signing key. The request is stopped if the key is revoked later.
     private func key(
         of name: String, _ scope: SigV4Scope, for exchange: APIExchange
-    ) async throws(Refusal) -> (Principal, SigV4SigningKey) {
+    ) async throws -> (Principal, SigV4SigningKey) {
         exchange.requireCredential { deadline in
             _ = try await self.key(of: name, scope, deadline: deadline)
             return true
@@ -254,24 +246,21 @@ package final class RequestAuthenticator: Sendable {
 
     private func key(
         of name: String, _ scope: SigV4Scope, deadline: Instant
-    ) async throws(Refusal) -> (Principal, SigV4SigningKey) {
+    ) async throws -> (Principal, SigV4SigningKey) {
         let unknown = SigV4Refusal.unknownAccessKey(name)
         guard let accessKey = AccessKeyID(name),
             scope.region.utf8.count <= Self.regionLimitBytes
         else { throw Refusal(of: unknown) }
-        let found: KnownKey?
-        do throws(ClusterError) {
-            found = try await self.known.value(
-                KeyName(accessKey: name, scope: scope), in: self.environment, deadline: deadline
-            ) { () async throws(ClusterError) -> KnownKey? in
-                guard
-                    let (stored, key) = try await self.cluster.signingKey(
-                        of: accessKey, scope: scope, deadline: deadline),
-                    let principal = try await self.principal(of: stored, deadline: deadline)
-                else { return nil }
-                return KnownKey(principal: principal, key: key)
-            }
-        } catch { throw Refusal(of: error) }
+        let found = try await self.known.value(
+            KeyName(accessKey: name, scope: scope), in: self.environment, deadline: deadline
+        ) { () async throws(ClusterError) -> KnownKey? in
+            guard
+                let (stored, key) = try await self.cluster.signingKey(
+                    of: accessKey, scope: scope, deadline: deadline),
+                let principal = try await self.principal(of: stored, deadline: deadline)
+            else { return nil }
+            return KnownKey(principal: principal, key: key)
+        }
         guard let found else { throw Refusal(of: unknown) }
         return (found.principal, found.key)
     }
@@ -281,7 +270,7 @@ extension ClockView {
     /// Checks that this edge's clock can be trusted with the expiry of signatures and links.
     ///
     /// - Throws: 503 if it can't, so that the client tries another edge.
-    package func requireSynchronized() throws(Refusal) {
+    package func requireSynchronized() throws {
         guard !self.isSynchronized else { return }
         let offset = self.verdict.offset
         throw Refusal(

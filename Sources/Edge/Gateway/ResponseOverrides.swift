@@ -18,7 +18,7 @@ package enum ResponseOverrides {
     /// - Throws: 400 if a value isn't valid in a header.
     package static func read(
         _ query: ArraySlice<UInt8>?
-    ) throws(Refusal) -> [(name: String, value: String)] {
+    ) throws -> [(name: String, value: String)] {
         guard let query, !query.isEmpty else { return [] }
         var overrides: [(name: String, value: String)] = []
         for piece in QueryParameter.split(query) {

@@ -28,7 +28,7 @@ extension RequestHead {
     /// Returns the head of a presigned request with its `x-amz-` parameters added as headers.
     ///
     /// - Throws: 400 if a value is invalid or contradicts a header, or the head becomes too long.
-    package func addingSignedParameters() throws(Refusal) -> RequestHead {
+    package func addingSignedParameters() throws -> RequestHead {
         var headers: [(name: [UInt8], value: [UInt8])] = []
         for parameter in QueryParameter.split(self.query ?? []) {
             guard

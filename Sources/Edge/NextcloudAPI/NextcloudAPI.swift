@@ -38,8 +38,8 @@ package struct NextcloudAPI: EdgeAPI {
             && (!WebDAVAPI.implements(head.method) || ClientQuirks(head).isDesktopSync)
     }
 
-    package func respond(to exchange: APIExchange) async {
-        do throws(DAVProblem) {
+    package func respond(to exchange: APIExchange) async throws {
+        do {
             if try await self.respondWithoutCredentials(to: exchange) { return }
             var request = try await self.dav.authenticate(exchange)
             if ClientQuirks(exchange.head).isDesktopSync {
@@ -53,15 +53,13 @@ package struct NextcloudAPI: EdgeAPI {
             if try await SearchMethods.handle(request) { return }
             try await self.respondWithWebDAV(to: request)
         } catch {
-            if error == .unknownEndpoint { self.unknown.note(exchange.head) }
-            await self.refuse(error, exchange)
+            if error as? DAVProblem == .unknownEndpoint { self.unknown.note(exchange.head) }
+            throw error
         }
     }
 
     /// Serves the endpoints that need no `Authorization` header. Returns `false` for all others.
-    private func respondWithoutCredentials(
-        to exchange: APIExchange
-    ) async throws(DAVProblem) -> Bool {
+    private func respondWithoutCredentials(to exchange: APIExchange) async throws -> Bool {
         let head = exchange.head
         let isRead = head.method == .get || head.method == .head
         if head.method == .options {
@@ -80,12 +78,12 @@ package struct NextcloudAPI: EdgeAPI {
         return true
     }
 
-    private func respondWithWebDAV(to request: DAVRequest) async throws(DAVProblem) {
+    private func respondWithWebDAV(to request: DAVRequest) async throws {
         let segments = try DAVPath.segments(of: request.head.path)
         let collection = try UserCollection(segments: segments, for: request.user)
         let path =
             collection == nil ? try await request.locate(segments: segments, isTarget: true) : nil
-        do throws(DAVProblem) {
+        do {
             try await collection?.respond(to: request)
             guard let path else { return }
             if request.head.method == Method("REPORT") {
@@ -94,7 +92,9 @@ package struct NextcloudAPI: EdgeAPI {
             if !WebDAVAPI.implements(request.head.method) { self.unknown.note(request.head) }
             try await WebDAVAPI.perform(request, at: path)
         } catch {
-            if error.status.rawValue < 500 { try await self.noteRefusal(of: request, at: path) }
+            if DAVProblem(of: error).status.rawValue < 500 {
+                try await self.noteRefusal(of: request, at: path)
+            }
             throw error
         }
     }
@@ -102,14 +102,14 @@ package struct NextcloudAPI: EdgeAPI {
     // MARK: Errors
 
     /// Records a desktop client's refused change, at its source and at its destination.
-    private func noteRefusal(of request: DAVRequest, at path: DAVPath?) async throws(DAVProblem) {
+    private func noteRefusal(of request: DAVRequest, at path: DAVPath?) async throws {
         let isMove = request.head.method == Method("MOVE")
         guard isMove || [.put, .delete, Method("MKCOL")].contains(request.head.method),
             request.makeDevice != nil
         else { return }
         var request = request
         request.deadline = request.stepDeadline
-        func note(_ path: DAVPath?) async throws(DAVProblem) {
+        func note(_ path: DAVPath?) async throws {
             guard case .item(let drive, let item) = path?.place else { return }
             try await DesktopDevice(request, in: drive).noteRefusal(at: item)
         }
@@ -117,11 +117,8 @@ package struct NextcloudAPI: EdgeAPI {
         if isMove { try await note(CopyMoveMethods.destination(request)) }
     }
 
-    package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
-        await self.refuse(DAVProblem(refusal), exchange)
-    }
-
-    private func refuse(_ problem: DAVProblem, _ exchange: APIExchange) async {
+    package func refuse(_ error: any Error, _ exchange: APIExchange) async {
+        let problem = DAVProblem(of: error)
         let head = exchange.head
         guard ClientQuirks(head).isDesktopSync else {
             return await WebDAVAPI.refuse(problem, exchange)

@@ -12,18 +12,9 @@ struct RequestParameters {
 
     private var values: [String: String] = [:]
 
-    init(_ exchange: APIExchange) async throws(DAVProblem) {
+    init(_ exchange: APIExchange) async throws {
         if let query = exchange.head.query { try self.read(query) }
-        let body = ExchangeBody(exchange, limitBytes: UInt64(Self.limitBytes))
-        var bytes: [UInt8] = []
-        while true {
-            let next: [UInt8]
-            do throws(BodyError) { next = try await body.next(upTo: Self.limitBytes) } catch {
-                throw DAVProblem(body.refusal ?? Refusal(of: error))
-            }
-            if next.isEmpty { break }
-            bytes += next
-        }
+        let bytes = try await ExchangeBody(exchange, limitBytes: UInt64(Self.limitBytes)).collect()
         let type = exchange.head.headers.text("content-type")?.lowercased() ?? ""
         guard bytes.isEmpty || !type.hasBytePrefix("multipart/") else {
             throw DAVProblem(.unsupportedMediaType, "The body must be a URL-encoded form or JSON")
@@ -33,7 +24,7 @@ struct RequestParameters {
             return
         }
         guard let document = JSONValue(bytes) else {
-            throw .malformed("The request body is not valid JSON")
+            throw DAVProblem.malformed("The request body is not valid JSON")
         }
         for name in document.names ?? [] {
             switch document[name] {
@@ -46,14 +37,14 @@ struct RequestParameters {
         }
     }
 
-    private mutating func read(_ text: ArraySlice<UInt8>) throws(DAVProblem) {
+    private mutating func read(_ text: ArraySlice<UInt8>) throws {
         // Form encoding writes a space as a plus sign.
         let plain = text.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
         for parameter in QueryParameter.split(plain[...]) {
             guard let name = PercentCoding.decode(parameter.name),
                 let value = PercentCoding.decode(parameter.value ?? [])
             else {
-                throw .malformed("A parameter has invalid percent-encoding")
+                throw DAVProblem.malformed("A parameter has invalid percent-encoding")
             }
             self.values[String(decoding: name, as: UTF8.self)] = String(
                 decoding: value, as: UTF8.self)

@@ -16,7 +16,7 @@ package struct UserCollection {
     /// Parses a decoded path. Returns `nil` if it is outside these collections.
     ///
     /// - Throws: Status 404 if it names another user, or nothing that the collection can contain.
-    package init?(segments: [String], for user: UserName) throws(DAVProblem) {
+    package init?(segments: [String], for user: UserName) throws {
         guard segments.count > 2, segments.starts(with: ["remote.php", "dav"]),
             let kind = Kind(rawValue: segments[2])
         else { return nil }
@@ -27,13 +27,13 @@ package struct UserCollection {
             case .trashbin: names.first == "trash"
             case .versions: names.first == "versions" && names.count <= 3
             }
-        guard exists, segments.dropFirst(3).first == user.text else { throw .notFound }
+        guard exists, segments.dropFirst(3).first == user.text else { throw DAVProblem.notFound }
         self.kind = kind
         self.base = DAVPath.escaped(segments.prefix(4))
         self.names = names
     }
 
-    func respond(to request: DAVRequest) async throws(DAVProblem) {
+    func respond(to request: DAVRequest) async throws {
         switch self.kind {
         case .uploads:
             try await ChunkedUploads(request, base: self.base)

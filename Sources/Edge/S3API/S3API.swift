@@ -38,46 +38,37 @@ package struct S3API: EdgeAPI {
 
     /// Serves one request. All checks that need only the headers precede reading the body, so a
     /// client that waits for `100 Continue` gets the error instead.
-    package func respond(to exchange: APIExchange) async {
-        do throws(S3Refusal) {
-            if PostObjectOperation.isForm(exchange.head),
-                !exchange.head.headers.contains("authorization")
-            {
-                return try await PostObjectOperation.post(
-                    exchange, self.access, self.authority, self.authenticator)
-            }
-            if S3Call.isBucketPath(exchange.path), exchange.head.method == .head {
-                // Most clients look up the region before they sign anything.
-                exchange.extendHeaders { $0.addChecked("x-amz-bucket-region", self.region) }
-            }
-            // Authenticate first, to reveal nothing to a client without a valid signature.
-            let requester = try await self.authenticate(exchange)
-            let query = try S3Query(exchange.head.query, isPresigned: requester.isPresigned)
-            let call = try S3Call(exchange.head.method, path: exchange.path, query: query)
-            let request = S3Request(
-                exchange: exchange, query: query, requester: requester,
-                access: ObjectAccess(
-                    self.access, for: requester.principal, exchange, reads: self.reads),
-                authority: self.authority, region: self.region)
-            try await call.perform(request)
-        } catch {
-            await self.refuse(error, exchange)
+    package func respond(to exchange: APIExchange) async throws {
+        if PostObjectOperation.isForm(exchange.head),
+            !exchange.head.headers.contains("authorization")
+        {
+            return try await PostObjectOperation.post(
+                exchange, self.access, self.authority, self.authenticator)
         }
+        if S3Call.isBucketPath(exchange.path), exchange.head.method == .head {
+            // Most clients look up the region before they sign anything.
+            exchange.extendHeaders { $0.addChecked("x-amz-bucket-region", self.region) }
+        }
+        // Authenticate first, to reveal nothing to a client without a valid signature.
+        let requester = try await self.authenticate(exchange)
+        let query = try S3Query(exchange.head.query, isPresigned: requester.isPresigned)
+        let call = try S3Call(exchange.head.method, path: exchange.path, query: query)
+        let request = S3Request(
+            exchange: exchange, query: query, requester: requester,
+            access: ObjectAccess(
+                self.access, for: requester.principal, exchange, reads: self.reads),
+            authority: self.authority, region: self.region)
+        try await call.perform(request)
     }
 
-    private func authenticate(_ exchange: APIExchange) async throws(S3Refusal) -> Requester {
-        do throws(Refusal) {
-            if let user = try await self.users.requester(exchange) { return user }
-            return try await self.authenticator.authenticate(exchange)
-        } catch { throw S3Refusal(error) }
+    private func authenticate(_ exchange: APIExchange) async throws -> Requester {
+        if let user = try await self.users.requester(exchange) { return user }
+        return try await self.authenticator.authenticate(exchange)
     }
 
     /// Sends an error response in S3's XML format.
-    package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
-        await self.refuse(S3Refusal(refusal), exchange)
-    }
-
-    private func refuse(_ refusal: S3Refusal, _ exchange: APIExchange) async {
+    package func refuse(_ error: any Error, _ exchange: APIExchange) async {
+        let refusal = S3Refusal(of: error)
         await exchange.refuse(refusal.refusal, contentType: "application/xml") {
             refusal.document(resource: exchange.path, id: exchange.id)
         }

@@ -16,9 +16,7 @@ package struct S3Query: Equatable, Sendable {
     ///
     /// - Parameter isPresigned: If `true`, omits the `x-amz-` parameters that stand in for headers.
     /// - Throws: `InvalidURI` if the encoding is invalid.
-    package init(
-        _ rawQuery: ArraySlice<UInt8>?, isPresigned: Bool = false
-    ) throws(S3Refusal) {
+    package init(_ rawQuery: ArraySlice<UInt8>?, isPresigned: Bool = false) throws {
         guard let rawQuery, !rawQuery.isEmpty else {
             self.parameters = []
             return
@@ -45,7 +43,7 @@ package struct S3Query: Equatable, Sendable {
     }
 
     /// Returns the first value of a parameter as text. Throws if it is not UTF-8.
-    package func text(_ name: String) throws(S3Refusal) -> String? {
+    package func text(_ name: String) throws -> String? {
         guard let value = self.value(name) else { return nil }
         guard let text = String(validating: value, as: UTF8.self) else {
             throw S3Refusal(.invalidArgument, "\(name) is not UTF-8")
@@ -56,14 +54,14 @@ package struct S3Query: Equatable, Sendable {
     // MARK: Uploads
 
     /// Returns `uploadId`. Throws `NoSuchUpload` if it is missing or malformed.
-    package func uploadID() throws(S3Refusal) -> UploadID {
+    package func uploadID() throws -> UploadID {
         guard let id = UploadID(text: try self.text("uploadId") ?? "") else {
             throw S3Refusal(.noSuchUpload)
         }
         return id
     }
 
-    package func partNumber() throws(S3Refusal) -> PartNumber {
+    package func partNumber() throws -> PartNumber {
         guard let number = Int(try self.text("partNumber") ?? "").flatMap(PartNumber.init) else {
             throw S3Refusal(
                 .invalidArgument, "Part number must be an integer between 1 and 10000, inclusive")
@@ -86,7 +84,7 @@ package struct S3Query: Equatable, Sendable {
     ]
 
     /// Rejects subresources other than `known`. Reads ignore all other parameters, as in Amazon S3.
-    func refuseSubresources(but known: Set<String>) throws(S3Refusal) {
+    func refuseSubresources(but known: Set<String>) throws {
         for parameter in self.parameters
         where Self.subresources.contains(parameter.name) && !known.contains(parameter.name) {
             throw Self.notImplemented(parameter)
@@ -95,7 +93,7 @@ package struct S3Query: Equatable, Sendable {
 
     /// Rejects all unknown parameters of a write. Otherwise a newer client could overwrite an
     /// object when it meant to set one of its properties.
-    func refuseAll(but known: Set<String>) throws(S3Refusal) {
+    func refuseAll(but known: Set<String>) throws {
         for parameter in self.parameters where !known.contains(parameter.name) {
             if Self.isIgnorable(parameter.name) { continue }
             throw Self.notImplemented(parameter)
@@ -111,7 +109,7 @@ package struct S3Query: Equatable, Sendable {
     }
 
     /// Returns `versionId`, or `nil` for the current version. Throws if it is malformed.
-    package func version() throws(S3Refusal) -> VersionName? {
+    package func version() throws -> VersionName? {
         guard let text = try self.text("versionId") else { return nil }
         guard let version = VersionName(text) else {
             throw S3Refusal(.invalidArgument, "Invalid version id specified")

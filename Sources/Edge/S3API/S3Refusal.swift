@@ -5,7 +5,7 @@ import Signing
 
 /// A `Refusal` with its S3 error code.
 @dynamicMemberLookup
-package struct S3Refusal: Error, Equatable, Sendable {
+package struct S3Refusal: RefusalConvertible, Equatable, Sendable {
     /// The `Code` element. It is a string because signature errors have codes beyond `S3ErrorCode`.
     package let code: String
     package private(set) var refusal: Refusal
@@ -23,8 +23,10 @@ package struct S3Refusal: Error, Equatable, Sendable {
         self.refusal = refusal
     }
 
-    package init(of error: AccessError) { self.init(Refusal(of: error)) }
-    package init(of error: BodyError) { self.init(Refusal(of: error)) }
+    /// Converts whatever a handler throws.
+    package init(of error: any Error) {
+        self = error as? S3Refusal ?? S3Refusal(Refusal(of: error))
+    }
 
     /// Returns a 405 error that lists the allowed methods.
     static func methodNotAllowed(but allowed: String) -> S3Refusal {
@@ -53,16 +55,4 @@ package struct S3Refusal: Error, Equatable, Sendable {
         }
         return xml.bytes
     }
-}
-
-/// Runs `work` and converts its `AccessError` to an `S3Refusal`.
-func mappingErrors<Value>(
-    _ work: () async throws(AccessError) -> Value
-) async throws(S3Refusal) -> Value {
-    do throws(AccessError) { return try await work() } catch { throw S3Refusal(of: error) }
-}
-
-/// Runs `read` and converts its `Refusal` to an `S3Refusal`.
-func mappingRefusals<Value>(_ read: () throws(Refusal) -> Value) throws(S3Refusal) -> Value {
-    do throws(Refusal) { return try read() } catch { throw S3Refusal(error) }
 }

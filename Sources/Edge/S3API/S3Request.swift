@@ -27,11 +27,9 @@ package struct S3Request {
     func authorize(
         _ action: String, _ resource: Authority.Resource,
         expectation: StaticString = "x-amz-expected-bucket-owner"
-    ) async throws(S3Refusal) {
-        do throws(Refusal) {
-            try await self.authority.authorize(
-                self.requester.principal, to: action, resource, for: self.exchange)
-        } catch { throw S3Refusal(error) }
+    ) async throws {
+        try await self.authority.authorize(
+            self.requester.principal, to: action, resource, for: self.exchange)
         guard let expected = self.headers.stated(expectation), expected != self.owner.text else {
             return
         }
@@ -53,21 +51,21 @@ package struct S3Request {
     /// - Throws: `MaxMessageLengthExceeded` beyond `limitBytes`, or the error of a failed check.
     func collectBody(
         limitBytes: Int = S3Request.documentLimitBytes, statesChecksum: Bool = true
-    ) async throws(S3Refusal) -> [UInt8] {
+    ) async throws -> [UInt8] {
         let put = try PutRequest(
             self.exchange.head, payload: self.requester.payload, mayLackLength: true,
             statesChecksum: statesChecksum)
         let body = self.body(put.form)
         var collected: [UInt8] = []
         var isOver = false
-        do throws(BodyError) {
+        do {
             while !isOver {
                 let bytes = try await body.next(upTo: 64 << 10)
                 if bytes.isEmpty { break }
                 collected += bytes
                 isOver = collected.count > limitBytes
             }
-        } catch { throw body.refusal ?? S3Refusal(of: error) }
+        } catch { throw body.refusal ?? error }
         if isOver { throw S3Refusal(.maxMessageLengthExceeded) }
         try put.check(collected)
         return collected

@@ -13,9 +13,9 @@ package struct S3Route: Sendable {
         case object
     }
 
-    typealias ServiceOperation = @Sendable (S3Request) async throws(S3Refusal) -> Void
-    typealias BucketOperation = @Sendable (BucketName, S3Request) async throws(S3Refusal) -> Void
-    typealias ObjectOperation = @Sendable (ObjectName, S3Request) async throws(S3Refusal) -> Void
+    typealias ServiceOperation = @Sendable (S3Request) async throws -> Void
+    typealias BucketOperation = @Sendable (BucketName, S3Request) async throws -> Void
+    typealias ObjectOperation = @Sendable (ObjectName, S3Request) async throws -> Void
 
     enum Operation: Sendable {
         case service(ServiceOperation)
@@ -84,7 +84,7 @@ package struct S3Route: Sendable {
     /// operation.
     static func find(
         _ method: HTTPSyntax.Method, _ resource: Resource, _ query: S3Query
-    ) throws(S3Refusal) -> S3Route {
+    ) throws -> S3Route {
         let named = query.parameters.lazy.compactMap {
             Self.byKey[Key(resource: resource, method: method, subresource: $0.name)]
         }.first
@@ -92,7 +92,7 @@ package struct S3Route: Sendable {
         guard let route = named ?? plain else {
             let methods = Self.methods(of: resource)
             guard methods.contains(method) else {
-                throw .methodNotAllowed(
+                throw S3Refusal.methodNotAllowed(
                     but: methods.map(\.description).joined(separator: ", "))
             }
             throw S3Refusal(.notImplemented)
@@ -121,9 +121,7 @@ package struct S3Call: Sendable {
     ///
     /// - Parameter path: The percent-encoded path, `/BUCKET/KEY`.
     /// - Throws: If the bucket name or key is invalid, or the operation isn't implemented.
-    package init(
-        _ method: HTTPSyntax.Method, path: ArraySlice<UInt8>, query: S3Query
-    ) throws(S3Refusal) {
+    package init(_ method: HTTPSyntax.Method, path: ArraySlice<UInt8>, query: S3Query) throws {
         let (bucket, key) = try Self.split(path)
         guard let bucket else {
             self.route = try S3Route.find(method, .service, query)
@@ -160,8 +158,8 @@ package struct S3Call: Sendable {
     /// Splits a path into its bucket and key. Both are decoded but not normalized.
     private static func split(
         _ path: ArraySlice<UInt8>
-    ) throws(S3Refusal) -> (bucket: [UInt8]?, key: [UInt8]) {
-        guard path.first == UInt8(ascii: "/") else { throw .methodNotAllowed(but: "GET") }
+    ) throws -> (bucket: [UInt8]?, key: [UInt8]) {
+        guard path.first == UInt8(ascii: "/") else { throw S3Refusal.methodNotAllowed(but: "GET") }
         let rest = path.dropFirst()
         if rest.isEmpty { return (nil, []) }
         let slash = rest.firstIndex(of: UInt8(ascii: "/")) ?? rest.endIndex
@@ -172,7 +170,7 @@ package struct S3Call: Sendable {
     }
 
     /// Authorizes and performs the operation.
-    func perform(_ request: S3Request) async throws(S3Refusal) {
+    func perform(_ request: S3Request) async throws {
         switch (self.route.operation, self.bucket, self.key) {
         case (.service(let operation), _, _): try await operation(request)
         case (.bucket(let operation, let isOwned), let bucket?, _):

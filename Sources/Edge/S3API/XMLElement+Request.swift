@@ -9,7 +9,7 @@ extension XMLElement {
     /// - Throws: `MalformedXML` unless the body is one well-formed document within the limits.
     package static func read(
         request body: [UInt8], elementLimit: Int = XMLElement.defaultElements
-    ) throws(S3Refusal) -> XMLElement {
+    ) throws -> XMLElement {
         do throws(Failure) { return try Self.read(body, elementLimit: elementLimit) } catch {
             throw S3Refusal(.malformedXML)
         }

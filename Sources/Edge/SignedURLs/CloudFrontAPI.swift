@@ -13,11 +13,11 @@ package struct CloudFrontAPI: EdgeAPI {
 
     package init(_ signedURLs: SignedURLAPI) { self.signedURLs = signedURLs }
 
-    package func respond(to exchange: APIExchange) async {
-        await self.signedURLs.respond(toSignedForCloudFront: exchange)
+    package func respond(to exchange: APIExchange) async throws {
+        try await self.signedURLs.respond(toSignedForCloudFront: exchange)
     }
 
-    package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
-        await self.signedURLs.refuse(refusal, exchange)
+    package func refuse(_ error: any Error, _ exchange: APIExchange) async {
+        await self.signedURLs.refuse(error, exchange)
     }
 }

@@ -10,9 +10,7 @@ import Signing
 extension SignedURLAPI {
     /// Serves `POST /f/BUCKET/KEY?check=link&hf-policy=…&hf-signature=…`, which reports whether a
     /// link is currently valid for this client without accessing the object.
-    func checkLink(
-        _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    func checkLink(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
         let link = try await self.authenticLink(exchange)
         try self.cluster.clock.requireSynchronized()
         let request = LinkRequest(

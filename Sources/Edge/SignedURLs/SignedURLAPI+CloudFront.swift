@@ -42,19 +42,14 @@ extension SignedURLAPI {
             || query.contains(subsequence: [UInt8(ascii: "&")] + parameter)
     }
 
-    func respond(toSignedForCloudFront exchange: APIExchange) async {
-        do throws(Refusal) {
-            guard !Self.isSignedForS3(exchange.head) else {
-                throw Refusal(
-                    .invalidRequest, "Use either an S3 or a CloudFront signature, not both")
-            }
-            try await self.followSigned(exchange)
-        } catch {
-            await self.refuse(error, exchange)
+    func respond(toSignedForCloudFront exchange: APIExchange) async throws {
+        guard !Self.isSignedForS3(exchange.head) else {
+            throw Refusal(.invalidRequest, "Use either an S3 or a CloudFront signature, not both")
         }
+        try await self.followSigned(exchange)
     }
 
-    private func followSigned(_ exchange: APIExchange) async throws(Refusal) {
+    private func followSigned(_ exchange: APIExchange) async throws {
         let head = exchange.head
         let now = self.environment.wallClock
         let request = CloudFrontRequest(
@@ -107,8 +102,8 @@ extension SignedURLAPI {
     private func checkAccess(
         of claim: CloudFrontClaim, _ signer: Signer, to object: ObjectName,
         _ request: CloudFrontRequest, _ deadline: Instant
-    ) async throws(Refusal) {
-        let scope = try await self.scope(of: object.bucket, deadline: deadline)
+    ) async throws {
+        let scope = try await self.scopes.scope(of: object.bucket, deadline: deadline)
         let mayRead = Authority.allows(
             Principal(signer.grant.owner), to: "GetObject", .object(object),
             ownedBy: scope.bucket.owner)
@@ -123,7 +118,7 @@ extension SignedURLAPI {
     /// query, the client may set the file name, but can't have the object served as a web page.
     private static func overrides(
         _ query: ArraySlice<UInt8>?, _ coverage: CloudFrontClaim.QueryCoverage
-    ) throws(Refusal) -> [(name: String, value: String)] {
+    ) throws -> [(name: String, value: String)] {
         switch coverage {
         case .none: []
         case .byPattern:
@@ -135,7 +130,7 @@ extension SignedURLAPI {
     /// Verifies the request's signature, and returns it with its signer.
     private func authenticClaim(
         _ request: CloudFrontRequest, _ exchange: APIExchange
-    ) async throws(Refusal) -> (CloudFrontClaim, Signer) {
+    ) async throws -> (CloudFrontClaim, Signer) {
         let read: CloudFrontClaim?
         do throws(LinkRefusal) {
             read = try CloudFrontClaim.read(
@@ -143,10 +138,7 @@ extension SignedURLAPI {
                 cookies: exchange.head.headers.all("cookie"))
         } catch { throw self.links.refused(error) }
         guard let claim = read else { throw Refusal(.forbidden) }
-        let signers: SignerKeys.Signers
-        do throws(ClusterError) {
-            signers = try await self.signers.signers(deadline: exchange.deadline)
-        } catch { throw Refusal(of: error) }
+        let signers = try await self.signers.signers(deadline: exchange.deadline)
         guard let signer = signers[claim.keyID] else {
             throw self.links.refused(.unknownSigner(claim.keyID))
         }

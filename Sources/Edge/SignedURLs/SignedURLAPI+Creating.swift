@@ -29,9 +29,7 @@ package struct NewLinkRequest: Equatable, Sendable {
     ///
     /// - Parameter rawPath: The percent-encoded path after `/f/`.
     /// - Throws: Status 400 if the path or a parameter is invalid.
-    package init(
-        rawPath: ArraySlice<UInt8>, rawQuery: ArraySlice<UInt8>?
-    ) throws(Refusal) {
+    package init(rawPath: ArraySlice<UInt8>, rawQuery: ArraySlice<UInt8>?) throws {
         let values = try Self.parameters(rawQuery ?? [])
         guard let seconds = values["expires-in"].flatMap({ Int64($0) }),
             Self.expiresSeconds.contains(seconds)
@@ -68,9 +66,7 @@ package struct NewLinkRequest: Equatable, Sendable {
         }
     }
 
-    private static func parameters(
-        _ rawQuery: ArraySlice<UInt8>
-    ) throws(Refusal) -> [String: String] {
+    private static func parameters(_ rawQuery: ArraySlice<UInt8>) throws -> [String: String] {
         var values: [String: String] = [:]
         for parameter in QueryParameter.split(rawQuery) {
             guard let name = Self.text(parameter.name), let value = Self.text(parameter.value ?? [])
@@ -82,9 +78,7 @@ package struct NewLinkRequest: Equatable, Sendable {
         return values
     }
 
-    private static func readPath(
-        _ rawPath: ArraySlice<UInt8>, scope: String
-    ) throws(Refusal) -> LinkPath {
+    private static func readPath(_ rawPath: ArraySlice<UInt8>, scope: String) throws -> LinkPath {
         guard let target = LinkTarget(rawPath: rawPath) else {
             throw Refusal(.malformedTarget, "Cannot create a link for this path")
         }
@@ -106,7 +100,7 @@ package struct NewLinkRequest: Equatable, Sendable {
         PercentCoding.decode(raw).flatMap { String(validating: $0, as: UTF8.self) }
     }
 
-    private static func readMethods(_ text: String) throws(Refusal) -> LinkMethods {
+    private static func readMethods(_ text: String) throws -> LinkMethods {
         var methods: LinkMethods = []
         for word in text.split(separator: ",") {
             guard let method = LinkMethods(method: String(word)) else {
@@ -121,17 +115,12 @@ package struct NewLinkRequest: Equatable, Sendable {
 
 extension SignedURLAPI {
     /// Creates a link. The bucket's owner must have signed the request.
-    func createLink(
-        _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    func createLink(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
         let requester = try await self.authenticator.authenticate(exchange)
         let wanted = try NewLinkRequest(rawPath: rawPath, rawQuery: exchange.head.query)
         let bucket: Bucket
-        do throws(AccessError) {
-            // Bypass the cache, because a link with a stale epoch would never work.
-            bucket = try await self.access.buckets.bucket(
-                wanted.bucket, deadline: exchange.deadline)
-        } catch { throw Refusal(of: error) }
+        // Bypass the cache, because a link with a stale epoch would never work.
+        bucket = try await self.access.buckets.bucket(wanted.bucket, deadline: exchange.deadline)
         let mayCreate = Authority.allows(
             requester.principal, to: "MakeLink", .bucket(bucket.name), ownedBy: bucket.owner)
         guard mayCreate else { throw Refusal(.forbidden) }
@@ -161,13 +150,11 @@ extension SignedURLAPI {
 
     private func currentVersion(
         _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
-    ) async throws(Refusal) -> [UInt8] {
+    ) async throws -> [UInt8] {
         let (bucket, key) = try Self.target(rawPath)
-        do throws(AccessError) {
-            let head = try await self.access.head(
-                key, in: bucket, age: .current, deadline: exchange.deadline)
-            return Array(head.version.description.utf8)
-        } catch { throw Refusal(of: error) }
+        let head = try await self.access.head(
+            key, in: bucket, age: .current, deadline: exchange.deadline)
+        return Array(head.version.description.utf8)
     }
 
     /// Returns the response for a new link: its request target and expiry time.

@@ -9,7 +9,7 @@ import Signing
 /// Revocation of links, through requests that the bucket's owner signs.
 extension SignedURLAPI {
     /// Serves `POST /f/BUCKET/KEY?revoke=link&hf-policy=…&hf-signature=…`, which revokes that link.
-    func revokeLink(_ exchange: APIExchange) async throws(Refusal) {
+    func revokeLink(_ exchange: APIExchange) async throws {
         let requester = try await self.authenticator.authenticate(exchange)
         let link = try await self.authenticLink(exchange)
         let bucket = try await self.ownBucket(of: link.policy.path, requester, exchange)
@@ -24,7 +24,7 @@ extension SignedURLAPI {
     /// only the owner's bucket.
     func revokeSigned(
         _ rawPath: ArraySlice<UInt8>, _ revoked: RevokedLink, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let requester = try await self.authenticator.authenticate(exchange)
         guard let path = PercentCoding.decode(rawPath) else { throw Refusal(.malformedTarget) }
         let bucket = try await self.ownBucket(of: .exact(path), requester, exchange)
@@ -33,12 +33,9 @@ extension SignedURLAPI {
 
     private func revoke(
         _ revoked: RevokedLink, in bucket: BucketName, _ exchange: APIExchange
-    ) async throws(Refusal) {
-        let outcome: Buckets.LinkRevocation
-        do throws(AccessError) {
-            outcome = try await ObjectAccess(self.access, lease: exchange.lease).buckets.revoke(
-                revoked, in: bucket, deadline: exchange.deadline)
-        } catch { throw Refusal(of: error) }
+    ) async throws {
+        let outcome = try await ObjectAccess(self.access, lease: exchange.lease).buckets.revoke(
+            revoked, in: bucket, deadline: exchange.deadline)
         self.scopes.forget(bucket)
         exchange.dropLeases(in: bucket)
         guard outcome == .revoked else {
@@ -51,19 +48,15 @@ extension SignedURLAPI {
     }
 
     /// Serves `POST /f/BUCKET?revoke=all`, which revokes all of the bucket's existing links.
-    func revokeAllLinks(
-        _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    func revokeAllLinks(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
         let requester = try await self.authenticator.authenticate(exchange)
         guard let path = PercentCoding.decode(rawPath) else { throw Refusal(.malformedTarget) }
         guard !path.dropLast().contains(UInt8(ascii: "/")) else {
             throw Refusal(.invalidArgument, "revoke=all applies to a bucket, not to a key")
         }
         let bucket = try await self.ownBucket(of: .prefix(path), requester, exchange)
-        do throws(AccessError) {
-            try await ObjectAccess(self.access, lease: exchange.lease).buckets.revokeAllLinks(
-                into: bucket, deadline: exchange.deadline)
-        } catch { throw Refusal(of: error) }
+        try await ObjectAccess(self.access, lease: exchange.lease).buckets.revokeAllLinks(
+            into: bucket, deadline: exchange.deadline)
         self.scopes.forget(bucket)
         exchange.dropLeases(in: bucket)
         await Self.respond(["revoked": "all", "bucket": .text(bucket.text)], to: exchange)
@@ -72,7 +65,7 @@ extension SignedURLAPI {
     /// Returns the bucket of a path. Throws unless the requester may revoke its links.
     private func ownBucket(
         of path: LinkPath, _ requester: Requester, _ exchange: APIExchange
-    ) async throws(Refusal) -> BucketName {
+    ) async throws -> BucketName {
         let name = path.bytes.prefix { $0 != UInt8(ascii: "/") }
         guard let bucket = BucketName(String(decoding: name, as: UTF8.self)) else {
             throw Refusal(.invalidBucketName)
@@ -99,7 +92,7 @@ package enum LinkOperation: Equatable, Sendable {
     case revokeSigned(RevokedLink)
     case revokeAll
 
-    package init(rawQuery: ArraySlice<UInt8>?) throws(Refusal) {
+    package init(rawQuery: ArraySlice<UInt8>?) throws {
         func values(_ name: String) -> [String] {
             QueryParameter.split(rawQuery ?? []).filter {
                 PercentCoding.decode($0.name) == Array(name.utf8)

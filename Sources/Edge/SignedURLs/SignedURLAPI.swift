@@ -51,45 +51,38 @@ package final class SignedURLAPI: EdgeAPI {
         self.signers = SignerKeys(environment: environment, source: cluster)
     }
 
-    package func respond(to exchange: APIExchange) async {
-        do throws(Refusal) {
-            let rawPath = exchange.head.path.dropFirst(Self.pathPrefix.count)
-            if exchange.head.method == .post {
-                switch try LinkOperation(rawQuery: exchange.head.query) {
-                case .create: try await self.createLink(rawPath, exchange)
-                case .check: try await self.checkLink(rawPath, exchange)
-                case .revokeLink: try await self.revokeLink(exchange)
-                case .revokeSigned(let revoked):
-                    try await self.revokeSigned(rawPath, revoked, exchange)
-                case .revokeAll: try await self.revokeAllLinks(rawPath, exchange)
-                }
-            } else {
-                try await self.follow(rawPath, exchange)
+    package func respond(to exchange: APIExchange) async throws {
+        let rawPath = exchange.head.path.dropFirst(Self.pathPrefix.count)
+        if exchange.head.method == .post {
+            switch try LinkOperation(rawQuery: exchange.head.query) {
+            case .create: try await self.createLink(rawPath, exchange)
+            case .check: try await self.checkLink(rawPath, exchange)
+            case .revokeLink: try await self.revokeLink(exchange)
+            case .revokeSigned(let revoked):
+                try await self.revokeSigned(rawPath, revoked, exchange)
+            case .revokeAll: try await self.revokeAllLinks(rawPath, exchange)
             }
-        } catch {
-            await self.refuse(error, exchange)
+        } else {
+            try await self.follow(rawPath, exchange)
         }
     }
 
     /// Sends an error response in S3's XML format.
-    package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
+    package func refuse(_ error: any Error, _ exchange: APIExchange) async {
+        let refusal = Refusal(of: error)
         await exchange.refuse(refusal, contentType: "application/xml") {
             LinkErrorDocument.write(refusal, resource: exchange.path, id: exchange.id)
         }
     }
 
     /// Verifies the request's link and performs the request.
-    private func follow(
-        _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    private func follow(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
         let link = try await self.authenticLink(exchange)
         try self.links.check(link, allows: rawPath, exchange)
         let (bucket, key) = try Self.target(rawPath)
         // Check revocation last, because it may need a metadata query. Only reads may be stale.
         if exchange.head.method == .put || exchange.head.method == .delete {
-            do throws(AccessError) {
-                try await self.scopes.revalidate(bucket, deadline: exchange.deadline)
-            } catch { throw Refusal(of: error) }
+            try await self.scopes.revalidate(bucket, deadline: exchange.deadline)
         }
         if let refusal = try await self.revocation(
             of: link, into: bucket, deadline: exchange.deadline)
@@ -121,7 +114,7 @@ package final class SignedURLAPI: EdgeAPI {
         case .put: try await self.put(key, in: bucket, link.policy, exchange)
         case .delete: try await self.delete(key, in: bucket, exchange)
         case .post, .options, .patch, .other:
-            throw .methodNotAllowed(but: "GET, HEAD, PUT, DELETE, POST, OPTIONS")
+            throw Refusal.methodNotAllowed(but: "GET, HEAD, PUT, DELETE, POST, OPTIONS")
         }
     }
 
@@ -129,17 +122,11 @@ package final class SignedURLAPI: EdgeAPI {
     /// owner is disabled.
     func revocation(
         of link: Link, into bucket: BucketName, deadline: Instant
-    ) async throws(Refusal) -> LinkRefusal? {
-        let scope = try await self.scope(of: bucket, deadline: deadline)
+    ) async throws -> LinkRefusal? {
+        let scope = try await self.scopes.scope(of: bucket, deadline: deadline)
         return link.revocation(
             epochs: scope.epochs,
             isRevoked: scope.isSuspended || scope.revoked.contains(link.policy.id.rawValue))
-    }
-
-    func scope(of bucket: BucketName, deadline: Instant) async throws(Refusal) -> LinkScope {
-        do throws(AccessError) {
-            return try await self.scopes.scope(of: bucket, deadline: deadline)
-        } catch { throw Refusal(of: error) }
     }
 
     private static let maxReuseSeconds: Int64 = 7 * 86_400
@@ -148,8 +135,8 @@ package final class SignedURLAPI: EdgeAPI {
     func allowReuse(
         of exchange: APIExchange, for object: ObjectName, until expirySeconds: Int64,
         network: IPNetwork?
-    ) async throws(Refusal) {
-        let scope = try await self.scope(of: object.bucket, deadline: exchange.deadline)
+    ) async throws {
+        let scope = try await self.scopes.scope(of: object.bucket, deadline: exchange.deadline)
         // The signer of a CloudFront URL can choose any number.
         let end = min(expirySeconds, self.environment.wallClock.seconds + Self.maxReuseSeconds)
         exchange.allowReuse(
@@ -170,7 +157,7 @@ package final class SignedURLAPI: EdgeAPI {
     }
 
     /// Returns the link in the query. Throws 403 unless it is an authentic link into a bucket.
-    func authenticLink(_ exchange: APIExchange) async throws(Refusal) -> Link {
+    func authenticLink(_ exchange: APIExchange) async throws -> Link {
         let link = try await self.links.authenticLink(exchange)
         // The path of a link into a drive may begin with what is also a bucket's name.
         guard link.policy.user == nil else { throw self.links.refused(.wrongPath) }
@@ -186,9 +173,7 @@ package final class SignedURLAPI: EdgeAPI {
         min(Self.maxAgeSeconds, max(0, expirySeconds - now.seconds))
     }
 
-    package static func target(
-        _ rawPath: ArraySlice<UInt8>
-    ) throws(Refusal) -> (BucketName, ObjectKey) {
+    package static func target(_ rawPath: ArraySlice<UInt8>) throws -> (BucketName, ObjectKey) {
         guard let bytes = PercentCoding.decode(rawPath) else {
             throw Refusal(.malformedTarget)
         }
@@ -206,7 +191,7 @@ package final class SignedURLAPI: EdgeAPI {
 
     private func put(
         _ key: ObjectKey, in bucket: BucketName, _ policy: LinkPolicy, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let head = exchange.head
         if head.framing == .none, !head.headers.contains("content-length") {
             throw Refusal(.missingLength)
@@ -218,10 +203,10 @@ package final class SignedURLAPI: EdgeAPI {
         let body = ExchangeBody(exchange, limitBytes: limitBytes)
         let options = try PutOptions(head)
         let stored: StoredObject
-        do throws(AccessError) {
+        do {
             stored = try await ObjectAccess(self.access, lease: exchange.lease).put(
                 key, in: bucket, body, options, on: exchange.loop, deadline: exchange.deadline)
-        } catch { throw body.refusal ?? Refusal(of: error) }
+        } catch { throw body.refusal ?? error }
         var headers = exchange.makeHeaders()
         headers.add(etag: stored.etag)
         headers.addChecked("x-holdfast-sha256", Hex.encode(stored.sha256))
@@ -230,12 +215,10 @@ package final class SignedURLAPI: EdgeAPI {
 
     private func delete(
         _ key: ObjectKey, in bucket: BucketName, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let precondition = try ObjectPrecondition(exchange.head.headers)
-        do throws(AccessError) {
-            try await ObjectAccess(self.access, lease: exchange.lease).delete(
-                key, in: bucket, precondition: precondition, deadline: exchange.deadline)
-        } catch { throw Refusal(of: error) }
+        try await ObjectAccess(self.access, lease: exchange.lease).delete(
+            key, in: bucket, precondition: precondition, deadline: exchange.deadline)
         await exchange.respond(.noContent, exchange.makeHeaders())
     }
 }

@@ -54,21 +54,21 @@ package struct ClientQuirks {
 
     /// Throws if the name of the existing item differs only in case or Unicode normalization, and
     /// the client treats the two as different files.
-    func checkCaseConflict(at target: DAVTarget) throws(DAVProblem) {
+    func checkCaseConflict(at target: DAVTarget) throws {
         guard let asked = target.path.names.last, let present = target.item?.name else { return }
         try self.checkCaseConflict(asked, of: present)
     }
 
     /// Throws if the path names a mount in a different case. The client then means one of the
     /// user's own folders, whose files must not end up in another drive.
-    func checkMount(of path: DAVPath, for method: Method) throws(DAVProblem) {
+    func checkMount(of path: DAVPath, for method: Method) throws {
         guard let present = path.mount?.name, let asked = path.treeName,
             self.distinguishes(asked, present)
         else { return }
         guard [.get, .head, Method("PROPFIND")].contains(method) else {
             return try self.checkCaseConflict(asked, of: present)
         }
-        throw self.isDesktopSync ? .moved : .notFound
+        throw self.isDesktopSync ? DAVProblem.moved : DAVProblem.notFound
     }
 
     private func distinguishes(_ one: ItemName, _ other: ItemName) -> Bool {
@@ -77,7 +77,7 @@ package struct ClientQuirks {
         return self.isDesktopSync ? one.utf8 != other.utf8 : one.description != other.description
     }
 
-    private func checkCaseConflict(_ asked: ItemName, of present: ItemName) throws(DAVProblem) {
+    private func checkCaseConflict(_ asked: ItemName, of present: ItemName) throws {
         guard self.distinguishes(asked, present) else { return }
         // After any status but 423, desktop clients postpone deleting folders until the user has
         // renamed the file.
@@ -100,13 +100,13 @@ extension DAVRequest {
 
     /// Throws 412 if a desktop client lists an item whose parent is missing. The item may have
     /// moved with its parent; after a 404, the client would skip it and miss its changes.
-    func checkFolder(ofMissing item: ItemPath, in drive: BucketName) async throws(DAVProblem) {
+    func checkFolder(ofMissing item: ItemPath, in drive: BucketName) async throws {
         let quirks = ClientQuirks(self.head)
         guard quirks.isDesktopSync, !item.names.isEmpty else { return }
         let path = ItemPath(from: item.start, item.names.dropLast())
         guard let folder = try await self.find(path, in: drive),
             quirks.matches(folder.place, by: path)
-        else { throw .moved }
+        else { throw DAVProblem.moved }
     }
 
     /// Returns the precondition for writing a file's content.
@@ -115,7 +115,7 @@ extension DAVRequest {
     /// - Throws: Status 412, 409 or 423 if the write would replace a file unknown to the client.
     package func precondition(
         forBytesAt target: DAVTarget, _ sums: ClientChecksums? = nil
-    ) throws(DAVProblem) -> ItemPrecondition {
+    ) throws -> ItemPrecondition {
         guard !self.hasConditions else { return target.precondition }
         let quirks = ClientQuirks(self.head)
         try quirks.checkCaseConflict(at: target)

@@ -32,7 +32,7 @@ package struct DAVPath: Equatable {
     /// Splits a URL path into segments and decodes them.
     ///
     /// - Throws: Status 400 unless the path is percent-encoded UTF-8.
-    package static func segments(of path: ArraySlice<UInt8>) throws(DAVProblem) -> [String] {
+    package static func segments(of path: ArraySlice<UInt8>) throws -> [String] {
         var words: [String] = []
         // rclone writes `/dav/./ada:1k9x`, because a relative URL can't begin with `ada:` (RFC 3986
         // §4.2).
@@ -40,7 +40,7 @@ package struct DAVPath: Equatable {
         where !segment.elementsEqual([UInt8(ascii: ".")]) {
             guard let bytes = PercentCoding.decode(segment),
                 let word = String(validating: bytes, as: UTF8.self)
-            else { throw .malformed("The URL path is not percent-encoded UTF-8") }
+            else { throw DAVProblem.malformed("The URL path is not percent-encoded UTF-8") }
             words.append(word)
         }
         return words
@@ -50,12 +50,12 @@ package struct DAVPath: Equatable {
     ///
     /// - Throws: Status 404 if the path isn't a WebDAV path that `user` may use, 400 for an invalid
     ///   file name, and 403 if it is too deep.
-    package init(segments words: [String], for user: UserName) throws(DAVProblem) {
+    package init(segments words: [String], for user: UserName) throws {
         if words.starts(with: Self.ownPrefix) {
             try self.init(user.drive, Self.ownPrefix, words.dropFirst(2))
             (self.isInTree, self.treeName) = (true, self.names.first)
         } else if words.starts(with: Self.filesPrefix) {
-            guard words.count > 3, words[3] == user.text else { throw .notFound }
+            guard words.count > 3, words[3] == user.text else { throw DAVProblem.notFound }
             try self.init(user.drive, Array(words.prefix(4)), words.dropFirst(4))
             (self.isInTree, self.treeName) = (true, self.names.first)
         } else if words.first == "dav" {
@@ -63,11 +63,11 @@ package struct DAVPath: Equatable {
                 self.init(.drives, base: Self.drivesPrefix)
                 return
             }
-            guard let start = Self.start(words[1]) else { throw .notFound }
+            guard let start = Self.start(words[1]) else { throw DAVProblem.notFound }
             try self.init(
                 start.drive, Array(words.prefix(2)), words.dropFirst(2), from: start.number)
         } else {
-            throw .unknownEndpoint
+            throw DAVProblem.unknownEndpoint
         }
     }
 
@@ -79,11 +79,11 @@ package struct DAVPath: Equatable {
     private init(
         _ drive: BucketName, _ prefix: [String], _ words: ArraySlice<String>,
         from start: ItemNumber = .root
-    ) throws(DAVProblem) {
+    ) throws {
         var names: [ItemName] = []
         for word in words {
             guard let name = ItemName(word) else {
-                throw .malformed(
+                throw DAVProblem.malformed(
                     "\(word) is not a valid file name: use 1 to 255 bytes and no control "
                         + "characters")
             }

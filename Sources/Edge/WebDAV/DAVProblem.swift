@@ -6,7 +6,7 @@ import HTTPSyntax
 import ObjectAccess
 
 /// A WebDAV error response: a status, a message, and optionally a condition code.
-package struct DAVProblem: Error, Equatable {
+package struct DAVProblem: RefusalConvertible, Equatable {
     package let status: Status
     /// The message for the user.
     package let message: String
@@ -27,10 +27,12 @@ package struct DAVProblem: Error, Equatable {
         self.refusal = refusal
     }
 
-    package init(_ error: DriveError) {
+    /// Converts whatever a handler throws. Do that before inspecting an error's status.
+    package init(of error: any Error) {
         switch error {
-        case .refused(let refusal): self.init(refusal)
-        case .access(let error): self.init(Refusal(of: error))
+        case let problem as DAVProblem: self = problem
+        case DriveError.refused(let reason): self.init(reason)
+        default: self.init(Refusal(of: error))
         }
     }
 
@@ -74,28 +76,5 @@ package struct DAVProblem: Error, Equatable {
             // Sync clients show this text.
             xml.element("s:message", self.message)
         }
-    }
-}
-
-/// Runs `call` and converts its `DriveError` to a `DAVProblem`.
-package func mappingErrors<Value>(
-    _ call: () async throws(DriveError) -> Value
-) async throws(DAVProblem) -> Value {
-    do throws(DriveError) { return try await call() } catch { throw DAVProblem(error) }
-}
-
-/// Runs `call` and converts its `Refusal` to a `DAVProblem`.
-package func mappingErrors<Value>(
-    _ call: () async throws(Refusal) -> Value
-) async throws(DAVProblem) -> Value {
-    do throws(Refusal) { return try await call() } catch { throw DAVProblem(error) }
-}
-
-/// Runs `call` and converts its `AccessError` to a `DAVProblem`.
-package func mappingErrors<Value>(
-    _ call: () async throws(AccessError) -> Value
-) async throws(DAVProblem) -> Value {
-    do throws(AccessError) { return try await call() } catch {
-        throw DAVProblem(Refusal(of: error))
     }
 }

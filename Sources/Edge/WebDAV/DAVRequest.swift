@@ -10,7 +10,7 @@ import Primitives
 
 /// An authenticated WebDAV request, with the state needed to serve it.
 ///
-/// Methods throw a `DAVProblem`, which becomes the error response, if the request is malformed or
+/// Methods throw an error, which becomes the error response, if the request is malformed or
 /// the drive refuses it or is unavailable.
 package struct DAVRequest {
     package let exchange: APIExchange
@@ -53,7 +53,7 @@ package struct DAVRequest {
     package func device(in drive: BucketName) -> (any SyncDevice)? { self.makeDevice?(self, drive) }
 
     /// Lets a sync client's hooks prepare for a file at `target`. Returns the target's new state.
-    package func prepareForFile(at target: DAVTarget) async throws(DAVProblem) -> DAVTarget {
+    package func prepareForFile(at target: DAVTarget) async throws -> DAVTarget {
         guard target.item?.isFolder == true else { return target }
         return try await self.device(in: target.drive)?.prepareForFile(at: target) ?? target
     }
@@ -63,7 +63,7 @@ package struct DAVRequest {
     /// Resolves a percent-encoded URL path, following mounts into other drives.
     ///
     /// - Throws: Status 400 or 404 for an invalid path, or an error from `ClientQuirks.checkMount`.
-    package func locate(_ path: ArraySlice<UInt8>) async throws(DAVProblem) -> DAVPath {
+    package func locate(_ path: ArraySlice<UInt8>) async throws -> DAVPath {
         try await self.locate(segments: DAVPath.segments(of: path))
     }
 
@@ -71,9 +71,7 @@ package struct DAVRequest {
     ///
     /// - Parameter isTarget: Whether this is the request's own URL. A `SmallUpload` then skips
     ///   checking that a mounted item still exists, because its command does.
-    package func locate(
-        segments: [String], isTarget: Bool = false
-    ) async throws(DAVProblem) -> DAVPath {
+    package func locate(segments: [String], isTarget: Bool = false) async throws -> DAVPath {
         let place = try await self.locate(
             ignoringMountCase: segments, trustsMounts: isTarget && SmallUpload(self.head) != nil)
         if place.mount != nil {
@@ -85,7 +83,7 @@ package struct DAVRequest {
     /// Resolves a decoded URL path, matching the name of a mount regardless of case.
     func locate(
         ignoringMountCase segments: [String], trustsMounts: Bool = false
-    ) async throws(DAVProblem) -> DAVPath {
+    ) async throws -> DAVPath {
         let path = try DAVPath(segments: segments, for: self.user)
         guard path.isInTree, !path.names.isEmpty else { return path }
         var inside = path.entering(try await self.listMounts(bypassCache: false))
@@ -102,12 +100,10 @@ package struct DAVRequest {
         return isThere ? inside : path
     }
 
-    private func listMounts(bypassCache: Bool) async throws(DAVProblem) -> [MountedItem] {
-        try await mappingErrors { () throws(DriveError) in
-            try await self.mounts.list(
-                of: self.subject, bypassCache: bypassCache, deadline: self.deadline
-            ).items
-        }
+    private func listMounts(bypassCache: Bool) async throws -> [MountedItem] {
+        try await self.mounts.list(
+            of: self.subject, bypassCache: bypassCache, deadline: self.deadline
+        ).items
     }
 
     /// Returns the ID by which this user's sync clients know an item.
@@ -119,16 +115,13 @@ package struct DAVRequest {
     /// trash.
     package func find(
         _ path: ItemPath, in drive: BucketName, withBytes: Bool = false
-    ) async throws(DAVProblem) -> FoundItem? {
-        do throws(DriveError) {
+    ) async throws -> FoundItem? {
+        do throws {
             let found = try await self.drives.find(
                 path, in: drive, for: self.subject, withBytes: withBytes, deadline: self.deadline)
             return found.place.isPresent ? found : nil
-        } catch {
-            switch error {
-            case .refused(.noSuchItem), .refused(.noSuchDrive): return nil
-            case .refused, .access: throw DAVProblem(error)
-            }
+        } catch DriveError.refused(.noSuchItem), DriveError.refused(.noSuchDrive) {
+            return nil
         }
     }
 
@@ -139,7 +132,7 @@ package struct DAVRequest {
         DriveHandle(
             name, of: self.drives, for: self.subject,
             deadline: isStep ? self.stepDeadline : self.deadline
-        ) { DAVProblem($0) }
+        ) { DAVProblem(of: $0) }
     }
 
     // MARK: Headers and body
@@ -156,10 +149,10 @@ package struct DAVRequest {
         case infinity
     }
 
-    package func depth(default fallback: Depth) throws(DAVProblem) -> Depth {
+    package func depth(default fallback: Depth) throws -> Depth {
         guard let text = self.head.headers.stated("depth") else { return fallback }
         guard let depth = Depth(rawValue: text.lowercased()) else {
-            throw .malformed("Depth must be 0, 1 or infinity")
+            throw DAVProblem.malformed("Depth must be 0, 1 or infinity")
         }
         return depth
     }
@@ -169,29 +162,20 @@ package struct DAVRequest {
     private static let maxDocumentBytes: UInt64 = 256 << 10
 
     /// Reads the whole body of a request that isn't a large upload.
-    func body() async throws(DAVProblem) -> [UInt8] {
-        let body = ExchangeBody(self.exchange, limitBytes: Self.maxDocumentBytes)
-        var bytes: [UInt8] = []
-        while true {
-            let next: [UInt8]
-            do throws(BodyError) { next = try await body.next(upTo: 64 << 10) } catch {
-                throw DAVProblem(body.refusal ?? Refusal(of: error))
-            }
-            if next.isEmpty { return bytes }
-            bytes += next
-        }
+    func body() async throws -> [UInt8] {
+        try await ExchangeBody(self.exchange, limitBytes: Self.maxDocumentBytes).collect()
     }
 
     /// Reads the body as XML. Returns `nil` if it is empty.
     ///
     /// - Throws: Status 400 if it is malformed or too large.
-    package func document() async throws(DAVProblem) -> XMLElement? {
+    package func document() async throws -> XMLElement? {
         let bytes = try await self.body()
         guard !bytes.isEmpty else { return nil }
         do throws(XMLElement.Failure) {
             return try XMLElement.read(bytes, elementLimit: Self.elementLimit)
         } catch {
-            throw .malformed("The request body is not well-formed XML: \(error)")
+            throw DAVProblem.malformed("The request body is not well-formed XML: \(error)")
         }
     }
 

@@ -7,19 +7,19 @@ package protocol SyncDevice {
     /// Records a page of a listing with ETags, before the client gets it.
     ///
     /// - Returns: The ETags of those subfolders and mounts that differ for this client.
-    func willList(_ page: ListedPage) async throws(DAVProblem) -> [DriveItem: String]
+    func willList(_ page: ListedPage) async throws -> [DriveItem: String]
 
     /// Records that the client has the current state of items, after a transfer or a move.
     func didTransfer(_ places: [LocatedItem]) async
 
     /// Prepares for a file to be stored at `target`, and returns the target's new state.
-    func prepareForFile(at target: DAVTarget) async throws(DAVProblem) -> DAVTarget
+    func prepareForFile(at target: DAVTarget) async throws -> DAVTarget
 
     /// Prepares for an item to be moved.
-    func prepareToMove(_ place: LocatedItem) async throws(DAVProblem)
+    func prepareToMove(_ place: LocatedItem) async throws
 
     /// Performs a `DELETE` that has no conditions. `place` is the item at `target`.
-    func delete(_ place: LocatedItem, at target: DAVTarget) async throws(DAVProblem)
+    func delete(_ place: LocatedItem, at target: DAVTarget) async throws
 }
 
 /// One page of a folder's listing.

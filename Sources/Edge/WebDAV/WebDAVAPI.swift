@@ -34,28 +34,22 @@ package struct WebDAVAPI: EdgeAPI {
         return (isProbe || head.hasPathPrefix(self.prefix)) && !head.isOnlyForS3
     }
 
-    package func respond(to exchange: APIExchange) async {
+    package func respond(to exchange: APIExchange) async throws {
         guard exchange.head.method != .options else { return await Self.options(exchange) }
-        do throws(DAVProblem) {
-            let request = try await self.authenticate(exchange)
-            let segments = try DAVPath.segments(of: exchange.head.path)
-            try await Self.perform(request, at: request.locate(segments: segments, isTarget: true))
-        } catch {
-            await Self.refuse(error, exchange)
-        }
+        let request = try await self.authenticate(exchange)
+        let segments = try DAVPath.segments(of: exchange.head.path)
+        try await Self.perform(request, at: request.locate(segments: segments, isTarget: true))
     }
 
     /// Authenticates a request by its `Authorization` header. Cookies are ignored, because
     /// browsers also send them with cross-site requests.
     ///
     /// - Throws: Status 401 if the credentials are missing or wrong.
-    package func authenticate(_ exchange: APIExchange) async throws(DAVProblem) -> DAVRequest {
-        guard exchange.head.headers.contains("authorization") else { throw .notSignedIn }
-        let user = try await mappingErrors { () throws(Refusal) in
-            try await self.users.user(
-                withBasicAuth: exchange, label: Self.sessionLabel(exchange.head))
-        }
-        guard let user else { throw .notSignedIn }
+    package func authenticate(_ exchange: APIExchange) async throws -> DAVRequest {
+        guard exchange.head.headers.contains("authorization") else { throw DAVProblem.notSignedIn }
+        let user = try await self.users.user(
+            withBasicAuth: exchange, label: Self.sessionLabel(exchange.head))
+        guard let user else { throw DAVProblem.notSignedIn }
         return DAVRequest(exchange, self.drives, self.mounts, user)
     }
 
@@ -77,12 +71,12 @@ package struct WebDAVAPI: EdgeAPI {
 
     private struct Route: Sendable {
         let method: Method
-        let operation: @Sendable (DAVRequest, DAVPath) async throws(DAVProblem) -> Void
+        let operation: @Sendable (DAVRequest, DAVPath) async throws -> Void
 
         init(
             _ method: String,
             _ operation:
-                @escaping @Sendable (DAVRequest, DAVPath) async throws(DAVProblem) -> Void
+                @escaping @Sendable (DAVRequest, DAVPath) async throws -> Void
         ) {
             self.method = Method(method)
             self.operation = operation
@@ -116,7 +110,7 @@ package struct WebDAVAPI: EdgeAPI {
     /// Performs the request's method on `path` and sends the response.
     ///
     /// - Throws: The error to respond with; status 405 if the method isn't implemented.
-    package static func perform(_ request: DAVRequest, at path: DAVPath) async throws(DAVProblem) {
+    package static func perform(_ request: DAVRequest, at path: DAVPath) async throws {
         guard let route = self.routes.first(where: { $0.method == request.head.method }) else {
             throw DAVProblem(Refusal.methodNotAllowed(but: self.allowedMethods))
         }
@@ -135,8 +129,8 @@ package struct WebDAVAPI: EdgeAPI {
 
     // MARK: Errors
 
-    package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
-        await Self.refuse(DAVProblem(refusal), exchange)
+    package func refuse(_ error: any Error, _ exchange: APIExchange) async {
+        await Self.refuse(DAVProblem(of: error), exchange)
     }
 
     /// Sends an error response with a WebDAV error document.

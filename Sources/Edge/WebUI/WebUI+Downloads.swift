@@ -27,8 +27,8 @@ extension WebUI {
     /// - Throws: `downloadLimitReached` if the response would exceed the limit.
     func countingDownload(
         by link: DriveLink, _ request: LinkRequest, _ exchange: APIExchange,
-        send: () async throws(Refusal) -> Void
-    ) async throws(Refusal) {
+        send: () async throws -> Void
+    ) async throws {
         guard link.terms.maxDownloads != nil else { return try await send() }
         let ticket = request["ticket"].flatMap { UInt64($0, radix: 16) }
         if ticket == nil, link.isUsedUp { throw Self.downloadLimitReached }
@@ -59,8 +59,8 @@ extension WebUI {
             if refusal == nil { admitted = download }
             return refusal
         }
-        var failure: Refusal?
-        do throws(Refusal) { try await send() } catch { failure = error }
+        var failure: (any Error)?
+        do { try await send() } catch { failure = error }
         if let admitted, admitted.lengthBytes > exchange.offeredBytes {
             // If this fails, the client has fewer bytes left to resume with.
             _ = await self.count(

@@ -15,9 +15,9 @@ import Primitives
 extension WebUI {
     private static let childrenPerPage = 1_000
 
-    func respond(toLink exchange: APIExchange) async throws(Refusal) {
+    func respond(toLink exchange: APIExchange) async throws {
         let request = LinkRequest(exchange.head)
-        let found = try await self.hidingRefusals { () async throws(DriveError) in
+        let found = try await self.hidingRefusals {
             try await self.drives.link(
                 request.secret, address: exchange.auditAddress(exchange.clientAddress),
                 deadline: exchange.deadline)
@@ -37,7 +37,7 @@ extension WebUI {
         case (.put, .uploader) where request["upload"] != nil:
             try await self.receiveResumably(opened, request, exchange)
         default:
-            throw .methodNotAllowed(
+            throw Refusal.methodNotAllowed(
                 but: link.terms.role == .viewer ? "GET, HEAD" : "GET, HEAD, POST")
         }
     }
@@ -50,31 +50,26 @@ extension WebUI {
         .noSuchKey, "This file isn't in the shared folder. It may have been moved or deleted")
 
     func hidingRefusals<Value>(
-        as refusal: Refusal = Self.linkNotFound, _ work: () async throws(DriveError) -> Value
-    ) async throws(Refusal) -> Value {
-        do throws(DriveError) { return try await work() } catch {
-            switch error {
-            case .refused: throw refusal
-            case .access(let failure): throw Refusal(of: failure)
-            }
-        }
+        as refusal: Refusal = Self.linkNotFound, _ work: () async throws -> Value
+    ) async throws -> Value {
+        do { return try await work() } catch DriveError.refused { throw refusal }
     }
 
     private func open(
         _ opened: DriveAccess.OpenedLink, _ request: LinkRequest, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let link = opened.link
         guard let names = request.names else { throw Self.fileNotFound }
         let found: FoundItem
-        do throws(Refusal) {
+        do {
             found = try await self.hidingRefusals(as: Self.fileNotFound) {
-                () async throws(DriveError) in
                 try await self.drives.find(
                     ItemPath(from: link.item.number, names), in: link.item.drive,
                     for: opened.subject, withBytes: true, deadline: exchange.deadline)
             }
         } catch {
-            guard error == Self.fileNotFound, let path = request.pathWithoutPunctuation else {
+            guard error as? Refusal == Self.fileNotFound, let path = request.pathWithoutPunctuation
+            else {
                 throw error
             }
             return await Self.redirect(to: path, exchange)
@@ -96,7 +91,6 @@ extension WebUI {
             try await self.sendPage(of: found, opened, request, exchange)
         case .download, .show, .thumbnail, nil:
             try await self.countingDownload(by: link, request, exchange) {
-                () async throws(Refusal) in
                 try await self.sendContent(of: found, opened, request, exchange)
             }
         }
@@ -105,7 +99,7 @@ extension WebUI {
     private func sendContent(
         of found: FoundItem, _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
         _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let (drive, subject) = (opened.link.item.drive, opened.subject)
         guard let sums = found.item.sums else {
             return try await FileResponse.serve(
@@ -128,7 +122,7 @@ extension WebUI {
     private func sendPage(
         of found: FoundItem, _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
         _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let (link, item) = (opened.link, found.item)
         // Downloads in progress can still resume, but no button on a page would work.
         guard !link.isUsedUp || link.terms.role == .editor else { throw Self.downloadLimitReached }
@@ -153,7 +147,7 @@ extension WebUI {
         }
         let after = request["after"].flatMap { Base64.decodeForURL($0) }
             .flatMap { CatalogLimits.itemKeyBytes.contains($0.count) ? $0 : nil }
-        let children = try await self.hidingRefusals { () async throws(DriveError) in
+        let children = try await self.hidingRefusals {
             try await self.drives.drive(
                 link.item.drive, for: opened.subject, deadline: exchange.deadline
             )
@@ -184,10 +178,10 @@ extension WebUI {
     private func folders(
         above path: [ItemName], _ urls: [String], _ opened: DriveAccess.OpenedLink,
         _ exchange: APIExchange
-    ) async throws(Refusal) -> [LinkPage.Folder] {
+    ) async throws -> [LinkPage.Folder] {
         guard !path.isEmpty else { return [] }
         let drive = opened.link.item.drive
-        let top = try await self.hidingRefusals { () async throws(DriveError) in
+        let top = try await self.hidingRefusals {
             try await self.drives.find(
                 ItemPath(from: opened.link.item.number), in: drive, for: opened.subject,
                 deadline: exchange.deadline)
@@ -203,29 +197,27 @@ extension WebUI {
     /// Reads the beginning of a file as text. Returns `nil` for binary content.
     private func readText(
         _ found: FoundItem, _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
-    ) async throws(Refusal) -> LinkPage.Text? {
+    ) async throws -> LinkPage.Text? {
         let drive = opened.link.item.drive
         guard let object = found.object else { return nil }
         self.drives.reads.note(found.item, in: drive, by: opened.subject, on: exchange.loop)
         var bytes: [UInt8] = []
-        do throws(AccessError) {
-            let reader = try await self.drives.objects.read(
-                object, in: drive, on: exchange.loop, deadline: exchange.deadline)
-            reader.restrict(to: 0..<Self.maxTextBytes)
-            while let next = try await reader.next() { bytes += next }
-        } catch { throw Refusal(of: error) }
+        let reader = try await self.drives.objects.read(
+            object, in: drive, on: exchange.loop, deadline: exchange.deadline)
+        reader.restrict(to: 0..<Self.maxTextBytes)
+        while let next = try await reader.next() { bytes += next }
         return LinkPage.Text(bytes, isComplete: object.head.size <= Self.maxTextBytes)
     }
 
     private func sendThumbnail(
         of file: Item, _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
         _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let missing = Refusal(.noSuchKey, "This file has no thumbnail")
         guard opened.link.hasPreviews else { throw missing }
         let drive = opened.link.item.drive
         let size = request["size"].flatMap { ThumbnailSize(name: $0) } ?? .small
-        let thumbnail = try await self.hidingRefusals { () async throws(DriveError) in
+        let thumbnail = try await self.hidingRefusals {
             try await self.drives.thumbnail(
                 of: ItemPath(from: file.number), size: size, in: drive, for: opened.subject,
                 on: exchange.loop, deadline: exchange.deadline)

@@ -17,7 +17,7 @@ extension WebUI {
     /// - Throws: 401 or 403 if a program lacks the password, or 429 after too many guesses.
     func checkPassword(
         of link: DriveLink, _ request: LinkRequest, _ exchange: APIExchange
-    ) async throws(Refusal) -> Bool {
+    ) async throws -> Bool {
         guard let record = link.password else { return true }
         let head = exchange.head
         // The form may have stayed open in a second tab, so a cookie doesn't settle it.
@@ -60,13 +60,13 @@ extension WebUI {
     /// Returns the key that proves a password, or `nil` if the password is wrong.
     private func key(
         of password: String, _ record: PasswordRecord, _ link: DriveLink, _ exchange: APIExchange
-    ) async throws(Refusal) -> [UInt8]? {
+    ) async throws -> [UInt8]? {
         // A cache node could state another client for every guess.
         let address = exchange.cacheNode?.address ?? exchange.clientAddress
         switch await self.drives.linkPasswords.check(password, record, of: link, from: address) {
         case .right(let key): return key
         case .wrong: return nil
-        case .mustWait(let seconds): throw .tooManyPasswords(waitSeconds: seconds)
+        case .mustWait(let seconds): throw Refusal.tooManyPasswords(waitSeconds: seconds)
         }
     }
 
@@ -90,20 +90,11 @@ extension WebUI {
     }
 
     /// Reads a small request body.
-    static func body(of exchange: APIExchange) async throws(Refusal) -> [UInt8] {
-        let body = ExchangeBody(exchange, limitBytes: Self.maxBodyBytes)
-        var bytes: [UInt8] = []
-        while true {
-            let next: [UInt8]
-            do throws(BodyError) {
-                next = try await body.next(upTo: Int(Self.maxBodyBytes))
-            } catch { throw body.refusal ?? Refusal(of: error) }
-            if next.isEmpty { return bytes }
-            bytes += next
-        }
+    static func body(of exchange: APIExchange) async throws -> [UInt8] {
+        try await ExchangeBody(exchange, limitBytes: Self.maxBodyBytes).collect()
     }
 
-    private static func password(in exchange: APIExchange) async throws(Refusal) -> String {
+    private static func password(in exchange: APIExchange) async throws -> String {
         let form = try await Self.body(of: exchange)
         // Form encoding writes a space as a plus sign.
         let plain = form.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }

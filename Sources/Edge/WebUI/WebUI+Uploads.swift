@@ -24,9 +24,9 @@ extension WebUI {
     /// Throws `linkNotFound` if the link can no longer be used to upload.
     func checkAcceptsUploads(
         _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         let item = opened.link.item
-        let refusal = try await self.hidingRefusals { () async throws(DriveError) in
+        let refusal = try await self.hidingRefusals {
             try await self.drives.drive(
                 item.drive, for: opened.subject, deadline: exchange.deadline
             )
@@ -39,7 +39,7 @@ extension WebUI {
 
     func receiveFiles(
         _ opened: DriveAccess.OpenedLink, at root: String, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         guard let files = FormFiles(exchange) else {
             throw Refusal(.invalidRequest, "Upload files as multipart/form-data")
         }
@@ -63,7 +63,7 @@ extension WebUI {
         await Self.respond(Self.uploadPage(of: opened.link).received(names, at: root), exchange)
     }
 
-    private static func nextName(in files: FormFiles) async throws(Refusal) -> String? {
+    private static func nextName(in files: FormFiles) async throws -> String? {
         do throws(BodyError) {
             while let text = try await files.nextFile() {
                 // An empty file input submits a part with an empty file name.
@@ -85,7 +85,7 @@ extension WebUI {
     /// to whoever knows the `Upload-Key` from which its fingerprint was derived.
     func receiveResumably(
         _ opened: DriveAccess.OpenedLink, _ request: LinkRequest, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         guard let key = exchange.head.headers.first("upload-key"), key.count >= Self.minKeyBytes
         else {
             throw Refusal(
@@ -110,7 +110,7 @@ extension WebUI {
 
     private func openUpload(
         _ fingerprint: [UInt8], _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
-    ) async throws(Refusal) -> JSONValue {
+    ) async throws -> JSONValue {
         let document = JSONValue(try await Self.body(of: exchange))
         guard let name = document?["name"]?.text,
             let size = document?["size"]?.integer(as: UInt64.self), size <= FileUploads.maxBytes
@@ -139,14 +139,13 @@ extension WebUI {
     private func receiveChunk(
         _ fingerprint: [UInt8], _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
         _ exchange: APIExchange
-    ) async throws(Refusal) -> JSONValue {
+    ) async throws -> JSONValue {
         guard let id = request["upload"].flatMap({ UInt128($0, radix: 16) }),
             let number = request["chunk"].flatMap({ Int($0) }).flatMap({ PartNumber($0) })
         else { throw Self.noSuchUpload }
         let name = UploadName(bucket: opened.link.item.drive, id: UploadID(rawValue: id))
         let uploads = FileUploads(self.drives)
         let upload = try await self.hidingRefusals(as: Self.noSuchUpload) {
-            () async throws(DriveError) in
             try await uploads.upload(name, of: opened.subject, deadline: exchange.deadline)
         }
         guard ConstantTime.equal(upload.plan.fingerprint ?? [], fingerprint) else {
@@ -171,9 +170,7 @@ extension WebUI {
 
     // MARK: Visitors' input
 
-    private static func path(
-        of text: String, _ opened: DriveAccess.OpenedLink
-    ) throws(Refusal) -> ItemPath {
+    private static func path(of text: String, _ opened: DriveAccess.OpenedLink) throws -> ItemPath {
         guard let name = ItemName(text) else {
             throw Refusal(.invalidRequest, ItemName.error(in: text))
         }

@@ -59,30 +59,23 @@ package struct WebUI: EdgeAPI {
             && head.acceptsHTML
     }
 
-    package func respond(to exchange: APIExchange) async {
+    package func respond(to exchange: APIExchange) async throws {
         let path = exchange.head.path
-        do throws(Refusal) {
-            if path.starts(with: Self.linkPrefix) {
-                let drives = DriveAccess(self.drives, lease: exchange.lease)
-                try await Self(drives: drives, otherEdges: self.otherEdges).respond(
-                    toLink: exchange)
-            } else if path.starts(with: Self.appPrefix) {
-                try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
-            } else if path.elementsEqual("/".utf8) || path.elementsEqual("/ui".utf8) {
-                await Self.redirect(to: "/ui/", exchange)
-            } else {
-                await Self.sendNotFound(exchange)
-            }
-        } catch {
-            await self.refuse(error, exchange)
+        if path.starts(with: Self.linkPrefix) {
+            let drives = DriveAccess(self.drives, lease: exchange.lease)
+            try await Self(drives: drives, otherEdges: self.otherEdges).respond(toLink: exchange)
+        } else if path.starts(with: Self.appPrefix) {
+            try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
+        } else if path.elementsEqual("/".utf8) || path.elementsEqual("/ui".utf8) {
+            await Self.redirect(to: "/ui/", exchange)
+        } else {
+            await Self.sendNotFound(exchange)
         }
     }
 
-    private func sendFile(
-        at path: ArraySlice<UInt8>, _ exchange: APIExchange
-    ) async throws(Refusal) {
+    private func sendFile(at path: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
         guard exchange.head.method == .get || exchange.head.method == .head else {
-            throw .methodNotAllowed(but: "GET, HEAD")
+            throw Refusal.methodNotAllowed(but: "GET, HEAD")
         }
         var name = path.isEmpty ? "index.html" : String(decoding: path, as: UTF8.self)
         // After an upgrade, open tabs request an old version. Serve them the current files.
@@ -163,7 +156,8 @@ package struct WebUI: EdgeAPI {
         }
     }
 
-    package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
+    package func refuse(_ error: any Error, _ exchange: APIExchange) async {
+        let refusal = Refusal(of: error)
         exchange.extendHeaders { $0.addChecked("Content-Security-Policy", Self.policy) }
         guard exchange.head.acceptsHTML else {
             return await exchange.refuse(refusal, contentType: "text/plain; charset=utf-8") {

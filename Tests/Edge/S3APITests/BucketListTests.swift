@@ -47,7 +47,7 @@ import Testing
     ])
     func `invalid pagination parameters are refused`(query: String) {
         #expect(
-            code { () throws(S3Refusal) in
+            code {
                 try BucketListRequest(S3Query(Array(query.utf8)[...]))
             } == "InvalidArgument")
     }

@@ -6,7 +6,7 @@ import S3API
 import Testing
 
 @Suite struct CORSTests {
-    private static func read(_ rules: String) throws(S3Refusal) -> [CrossOriginRule] {
+    private static func read(_ rules: String) throws -> [CrossOriginRule] {
         try CORSDocument.read(Array("<CORSConfiguration>\(rules)</CORSConfiguration>".utf8))
     }
 
@@ -44,7 +44,7 @@ import Testing
         ),
     ])
     func `rules that no browser could use are refused`(rules: String, expected: String) {
-        #expect(code { () throws(S3Refusal) in try Self.read(rules) } == expected)
+        #expect(code { try Self.read(rules) } == expected)
     }
 
     @Test func `too many rules are refused`() {
@@ -52,8 +52,8 @@ import Testing
             "<CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule>"
         let most = CatalogLimits.crossOriginRules
         let text = String(repeating: rule, count: most)
-        #expect(code { () throws(S3Refusal) in try Self.read(text) } == nil)
-        #expect(code { () throws(S3Refusal) in try Self.read(text + rule) } == "InvalidRequest")
+        #expect(code { try Self.read(text) } == nil)
+        #expect(code { try Self.read(text + rule) } == "InvalidRequest")
     }
 
     private static let rule = CrossOriginRule(

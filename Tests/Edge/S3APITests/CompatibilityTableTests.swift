@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    private static func read(_ request: String) throws(S3Refusal) -> S3Call {
+    private static func read(_ request: String) throws -> S3Call {
         let words = request.split(separator: " ").map(String.init)
         guard words.count == 2, let head = parsedHead(words[0], words[1]) else {
             throw S3Refusal(.invalidRequest)
@@ -44,7 +44,7 @@ import Testing
                 #expect(try Self.read(row.request).route.name == name)
             case "no":
                 #expect(
-                    code { () throws(S3Refusal) in try Self.read(row.request) }
+                    code { try Self.read(row.request) }
                         == "NotImplemented", "\(row.operation)")
             default: Issue.record("\(row.operation) is \(row.here)")
             }

@@ -15,7 +15,7 @@ import Testing
 
     private static func read(
         _ headers: [(String, String)], to target: ObjectName
-    ) throws(S3Refusal) -> CopyRequest {
+    ) throws -> CopyRequest {
         guard let head = parsedHead("PUT", "/photos/b", headers) else {
             throw S3Refusal(.invalidRequest)
         }
@@ -62,7 +62,7 @@ import Testing
     ])
     func `an invalid copy source is refused`(value: String, expected: String) throws {
         let target = try Self.name("photos", "b")
-        let refused = code { () throws(S3Refusal) in
+        let refused = code {
             try Self.read([("x-amz-copy-source", value)], to: target)
         }
         #expect(refused == expected)
@@ -83,7 +83,7 @@ import Testing
                 == ObjectAttributes(
                     contentType: "text/plain",
                     metadata: [ObjectHeader(name: "mode", value: "33188")]))
-        let refused = code { () throws(S3Refusal) in
+        let refused = code {
             try Self.read(headers + [("x-amz-metadata-directive", "KEEP")], to: target)
         }
         #expect(refused == "InvalidArgument")
@@ -91,7 +91,7 @@ import Testing
 
     @Test func `CopyObject refuses a range`() throws {
         let target = try Self.name("photos", "b")
-        let refused = code { () throws(S3Refusal) in
+        let refused = code {
             try Self.read(
                 [("x-amz-copy-source", "photos/a"), ("x-amz-copy-source-range", "bytes=0-0")],
                 to: target)
@@ -102,7 +102,7 @@ import Testing
     @Test func `an object is copied onto itself only to change something`() throws {
         let target = try Self.name("photos", "b")
         let source = ("x-amz-copy-source", "photos/b")
-        let refused = code { () throws(S3Refusal) in try Self.read([source], to: target) }
+        let refused = code { try Self.read([source], to: target) }
         #expect(refused == "InvalidRequest")
         for field in [
             ("x-amz-metadata-directive", "REPLACE"), ("x-amz-storage-class", "STANDARD"),
@@ -154,7 +154,7 @@ import Testing
 
     // Parts of other objects.
 
-    private static func part(_ range: String?) throws(S3Refusal) -> PartCopyRequest {
+    private static func part(_ range: String?) throws -> PartCopyRequest {
         let headers =
             [("x-amz-copy-source", "photos/a")]
             + (range.map { [("x-amz-copy-source-range", $0)] } ?? [])
@@ -179,8 +179,8 @@ import Testing
     ) throws {
         let head = try Self.head()
         var refusal: S3Refusal?
-        do throws(S3Refusal) { _ = try Self.part(range).range(of: head).get() } catch {
-            refusal = error
+        do { _ = try Self.part(range).range(of: head).get() } catch {
+            refusal = S3Refusal(of: error)
         }
         #expect(refusal?.code == "InvalidArgument")
     }

@@ -33,7 +33,7 @@ import Testing
     ])
     func `a document without a valid list of keys is refused`(text: String) {
         #expect(
-            code { () throws(S3Refusal) in try DeleteDocument(Array(text.utf8)) }
+            code { try DeleteDocument(Array(text.utf8)) }
                 == "MalformedXML")
     }
 
@@ -41,7 +41,7 @@ import Testing
     func `a condition that would be ignored is refused`(condition: String) {
         let text = "<Delete><Object><Key>a</Key>\(condition)</Object></Delete>"
         #expect(
-            code { () throws(S3Refusal) in try DeleteDocument(Array(text.utf8)) }
+            code { try DeleteDocument(Array(text.utf8)) }
                 == "NotImplemented")
     }
 
@@ -53,14 +53,14 @@ import Testing
         }
         #expect(try DeleteDocument(document(1_000)).items.count == 1_000)
         #expect(
-            code { () throws(S3Refusal) in try DeleteDocument(document(1_001)) }
+            code { try DeleteDocument(document(1_001)) }
                 == "MalformedXML")
     }
 
     @Test func `deep and mutated documents are parsed or refused`() {
         let deep = String(repeating: "<a>", count: 10_000)
         #expect(
-            code { () throws(S3Refusal) in try XMLElement.read(request: Array(deep.utf8)) }
+            code { try XMLElement.read(request: Array(deep.utf8)) }
                 == "MalformedXML")
         var random = SeededGenerator(seed: 9)
         let whole = Array("<Delete><Object><Key>abc</Key></Object></Delete>".utf8)
@@ -70,7 +70,7 @@ import Testing
                 bytes[Int.random(in: 0..<bytes.count, using: &random)] =
                     UInt8.random(in: 0...255, using: &random)
             }
-            let refused = code { () throws(S3Refusal) in try DeleteDocument(bytes) }
+            let refused = code { try DeleteDocument(bytes) }
             #expect(refused == nil || refused == "MalformedXML")
         }
     }

@@ -7,7 +7,7 @@ import Testing
 @Suite struct FixedSettingTests {
     private static func put(_ name: String, _ document: String) throws -> String? {
         let setting = try #require(FixedSetting.all.first { "Put\($0.name)" == name })
-        return code { () throws(S3Refusal) in try setting.check(Array(document.utf8)) }
+        return code { try setting.check(Array(document.utf8)) }
     }
 
     private static func encryption(_ algorithm: String) -> String {
@@ -44,7 +44,7 @@ import Testing
     private static func check(_ grants: String) -> String? {
         let text =
             "<AccessControlPolicy><AccessControlList>\(grants)</AccessControlList></AccessControlPolicy>"
-        return code { () throws(S3Refusal) in
+        return code {
             guard let owner = OwnerID("ada") else { throw S3Refusal(.internalError) }
             try ACLOperations.check(Array(text.utf8), owner: owner)
         }

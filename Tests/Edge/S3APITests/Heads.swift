@@ -19,20 +19,11 @@ func parsedHead(_ method: String, _ target: String, _ headers: [(String, String)
 }
 
 /// Returns the S3 error code that a call throws, or `nil` if it succeeds.
-func code<Value>(of work: () throws(S3Refusal) -> Value) -> String? {
-    do throws(S3Refusal) {
+func code<Value>(of work: () throws -> Value) -> String? {
+    do {
         _ = try work()
         return nil
     } catch {
-        return error.code
-    }
-}
-
-func code<Value>(of work: () throws(Refusal) -> Value) -> String? {
-    do throws(Refusal) {
-        _ = try work()
-        return nil
-    } catch {
-        return S3Refusal(error).code
+        return S3Refusal(of: error).code
     }
 }

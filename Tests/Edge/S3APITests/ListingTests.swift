@@ -6,7 +6,7 @@ import S3API
 import Testing
 
 @Suite struct ListingTests {
-    private static func request(_ query: String) throws(S3Refusal) -> ListingRequest {
+    private static func request(_ query: String) throws -> ListingRequest {
         try ListingRequest(S3Query(Array(query.utf8)[...]))
     }
 
@@ -97,7 +97,7 @@ import Testing
         "prefix=%ff",
     ])
     func `malformed parameters are invalid arguments`(query: String) {
-        #expect(code { () throws(S3Refusal) in try Self.request(query) } == "InvalidArgument")
+        #expect(code { try Self.request(query) } == "InvalidArgument")
     }
 
     @Test func `max-keys is clamped to the page size`() throws {

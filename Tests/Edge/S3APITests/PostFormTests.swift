@@ -140,7 +140,7 @@ import Testing
 
     private static func form(
         _ fields: [(String, String)], fileName: String = "a.txt"
-    ) throws(S3Refusal) -> PostForm {
+    ) throws -> PostForm {
         try PostForm(fields.map { ($0.0.lowercased(), Array($0.1.utf8)) }, fileName: fileName)
     }
 
@@ -162,15 +162,15 @@ import Testing
         #expect(put.options.attributes.contentType == "image/x")
         #expect(put.options.attributes.metadata == [ObjectHeader(name: "colour", value: "green")])
         #expect(
-            code { () throws(S3Refusal) in
+            code {
                 try PutRequest(Self.form([("acl", "public-read")]).putHead(), payload: .unsigned)
             } == "AccessControlListNotSupported")
         #expect(
-            code { () throws(S3Refusal) in
+            code {
                 try Self.form([("Content-Type", "a\r\nx-amz-acl: b")]).putHead()
             } == "InvalidArgument")
         #expect(
-            code { () throws(S3Refusal) in try Self.form([("key", "a"), ("Key", "b")]) }
+            code { try Self.form([("key", "a"), ("Key", "b")]) }
                 == "InvalidArgument")
     }
 
@@ -196,7 +196,7 @@ import Testing
 
     private static func policy(
         _ conditions: String, expiration: String = "2030-01-01T00:00:00.000Z"
-    ) throws(S3Refusal) -> PostPolicy {
+    ) throws -> PostPolicy {
         let text = "{\"expiration\": \"\(expiration)\", \"conditions\": [\(conditions)]}"
         return try PostPolicy(Base64.encode(Array(text.utf8)))
     }
@@ -205,7 +205,7 @@ import Testing
         _ conditions: String, _ fields: [(String, String)],
         expiration: String = "2030-01-01T00:00:00Z"
     ) -> String? {
-        code { () throws(S3Refusal) in
+        code {
             try self.policy(conditions, expiration: expiration).check(
                 fields.map { (name: $0.0, value: $0.1) }, at: self.now)
         }
@@ -250,6 +250,6 @@ import Testing
         #expect(try Self.policy("").lengths == 0...UInt64.max)
         let empty = #"["content-length-range", 1, 2], ["content-length-range", 3, 4]"#
         #expect(try Self.policy(empty).lengths == nil)
-        #expect(code { () throws(S3Refusal) in try PostPolicy("%%%") } == "InvalidPolicyDocument")
+        #expect(code { try PostPolicy("%%%") } == "InvalidPolicyDocument")
     }
 }

@@ -19,8 +19,8 @@ import Testing
         let head = try #require(
             parsedHead("PUT", "/photos/a", [("x-holdfast-chunk-sha256", value)]))
         var chunks: [DeclaredChunk]?
-        do throws(S3Refusal) { chunks = try PutRequest.statedChunks(head.headers) } catch {
-            #expect(error.code == "InvalidArgument")
+        do { chunks = try PutRequest.statedChunks(head.headers) } catch {
+            #expect(S3Refusal(of: error).code == "InvalidArgument")
         }
         #expect(chunks?.map(\.sizeBytes) == sizes)
     }
@@ -29,7 +29,7 @@ import Testing
 
     private static func read(
         _ headers: [(String, String)], _ payload: SigV4Payload = .unsigned
-    ) throws(S3Refusal) -> PutRequest {
+    ) throws -> PutRequest {
         guard let head = parsedHead("PUT", "/photos/a", headers) else {
             throw S3Refusal(.internalError)
         }
@@ -141,7 +141,7 @@ import Testing
         headers: [(String, String)], expected: String
     ) {
         let length = headers.isEmpty ? [] : [("Content-Length", "1")]
-        #expect(code { () throws(S3Refusal) in try Self.read(length + headers) } == expected)
+        #expect(code { try Self.read(length + headers) } == expected)
     }
 
     @Test func `an aws-chunked body has its decoded length`() throws {
@@ -154,11 +154,11 @@ import Testing
         #expect(put.form.encoding == .chunks(isSigned: false))
         #expect(put.form.checksum?.algorithm == .crc32)
         #expect(
-            code { () throws(S3Refusal) in
+            code {
                 try Self.read([("Transfer-Encoding", "chunked")], .unsignedChunksWithTrailer)
             } == "MissingContentLength")
         #expect(
-            code { () throws(S3Refusal) in
+            code {
                 try Self.read(
                     [
                         ("Content-Length", "1"), ("x-amz-decoded-content-length", "1"),
@@ -174,7 +174,6 @@ import Testing
         let put = try Self.read(headers, .hash(digest))
         #expect(put.form.verifiedElsewhere.map(\.algorithm) == [.sha256])
         let other = [UInt8](repeating: 0, count: 32)
-        #expect(
-            code { () throws(S3Refusal) in try Self.read(headers, .hash(other)) } == "BadDigest")
+        #expect(code { try Self.read(headers, .hash(other)) } == "BadDigest")
     }
 }

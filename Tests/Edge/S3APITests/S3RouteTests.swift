@@ -6,7 +6,7 @@ import S3API
 import Testing
 
 @Suite struct S3RouteTests {
-    private static func read(_ method: String, _ target: String) throws(S3Refusal) -> S3Call {
+    private static func read(_ method: String, _ target: String) throws -> S3Call {
         guard let head = parsedHead(method, target) else { throw S3Refusal(.invalidRequest) }
         return try S3Call(head.method, path: head.path, query: S3Query(head.query))
     }
@@ -98,21 +98,21 @@ import Testing
     func `unsupported operations are refused by name`(
         method: String, target: String, expected: String
     ) {
-        #expect(code { () throws(S3Refusal) in try Self.read(method, target) } == expected)
+        #expect(code { try Self.read(method, target) } == expected)
     }
 
     @Test func `an unsupported method is refused with the allowed methods`() {
-        do throws(S3Refusal) {
+        do {
             _ = try Self.read("PATCH", "/photos/a")
             Issue.record("taken")
-        } catch { #expect(error.allowedMethods == "GET, HEAD, PUT, POST, DELETE") }
+        } catch { #expect(S3Refusal(of: error).allowedMethods == "GET, HEAD, PUT, POST, DELETE") }
     }
 
     @Test func `every operation has one name and one form`() {
         #expect(Set(S3Route.all.map(\.name)).count == S3Route.all.count)
     }
 
-    private static func query(_ text: String) throws(S3Refusal) -> S3Query {
+    private static func query(_ text: String) throws -> S3Query {
         try S3Query(Array(text.utf8)[...])
     }
 
@@ -121,19 +121,17 @@ import Testing
         ("uploadId=1f&partNumber=10001", "InvalidArgument"), ("uploadId=1f&partNumber=1", nil),
     ])
     func `a part has a number from 1 to 10,000`(query: String, expected: String?) {
-        #expect(
-            code { () throws(S3Refusal) in try Self.query(query).partNumber() } == expected)
+        #expect(code { try Self.query(query).partNumber() } == expected)
     }
 
     @Test(arguments: ["", "uploadId=", "uploadId=-1"])
     func `a malformed upload ID gets NoSuchUpload`(query: String) {
-        #expect(
-            code { () throws(S3Refusal) in try Self.query(query).uploadID() } == "NoSuchUpload")
+        #expect(code { try Self.query(query).uploadID() } == "NoSuchUpload")
     }
 
     @Test func `a malformed version ID is an invalid argument`() {
         #expect(
-            code { () throws(S3Refusal) in try Self.query("versionId=7").version() }
+            code { try Self.query("versionId=7").version() }
                 == "InvalidArgument")
     }
 
@@ -141,7 +139,7 @@ import Testing
         let longest = String(repeating: "k", count: 1_024)
         _ = try Self.read("GET", "/photos/" + longest)
         #expect(
-            code { () throws(S3Refusal) in try Self.read("GET", "/photos/k" + longest) }
+            code { try Self.read("GET", "/photos/k" + longest) }
                 == "KeyTooLongError")
     }
 
@@ -163,12 +161,12 @@ import Testing
             let bytes = Array(text.utf8)
             let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.endIndex
             let method = methods[Int.random(in: 0..<methods.count, using: &random)]
-            do throws(S3Refusal) {
+            do {
                 _ = try S3Call(
                     method, path: bytes[..<mark], query: S3Query(bytes[mark...].dropFirst()))
                 taken += 1
             } catch {
-                #expect(error.status.rawValue >= 400)
+                #expect(S3Refusal(of: error).status.rawValue >= 400)
             }
         }
         #expect(taken > 500)

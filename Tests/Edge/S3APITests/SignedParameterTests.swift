@@ -27,14 +27,14 @@ import Testing
         #expect(try same.addingSignedParameters().headers.all("x-amz-acl").count == 1)
         let other = try #require(parsedHead("PUT", Self.url, [("x-amz-acl", "public-read")]))
         #expect(
-            code { () throws(Refusal) in try other.addingSignedParameters() }
+            code { try other.addingSignedParameters() }
                 == "InvalidArgument")
     }
 
     @Test func `a parameter cannot inject headers`() throws {
         let head = try #require(parsedHead("PUT", "/photos/a?x-amz-meta-a=b%0D%0AX%3A1"))
         #expect(
-            code { () throws(Refusal) in try head.addingSignedParameters() }
+            code { try head.addingSignedParameters() }
                 == "InvalidArgument")
     }
 
@@ -43,7 +43,7 @@ import Testing
         let headers = (0..<5).map { ("b\($0)", String(repeating: "b", count: 10_000)) }
         let head = try #require(parsedHead("PUT", "/photos/a?x-amz-meta-a=\(long)", headers))
         #expect(
-            code { () throws(Refusal) in try head.addingSignedParameters() }
+            code { try head.addingSignedParameters() }
                 == "InvalidArgument")
     }
 }

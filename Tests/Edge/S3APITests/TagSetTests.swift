@@ -6,7 +6,7 @@ import Testing
 import Wire
 
 @Suite struct TagSetTests {
-    private static func read(_ tags: String) throws(S3Refusal) -> TagSet {
+    private static func read(_ tags: String) throws -> TagSet {
         try TagSet(document: Array("<Tagging><TagSet>\(tags)</TagSet></Tagging>".utf8))
     }
 
@@ -33,7 +33,7 @@ import Wire
         ((0...50).map { Self.tag("\($0)") }.joined(), "InvalidTag"),
     ])
     func `tags that S3 doesn't allow are refused`(tags: String, expected: String) {
-        #expect(code { () throws(S3Refusal) in try Self.read(tags) } == expected)
+        #expect(code { try Self.read(tags) } == expected)
     }
 
     @Test func `tags are accepted up to S3's limits`() throws {

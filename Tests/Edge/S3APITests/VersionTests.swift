@@ -8,9 +8,7 @@ import Testing
 @Suite struct VersionTests {
     private static let number = VersionName.number(VersionID(position: 0x18000))
 
-    private static func request(
-        _ query: String
-    ) throws(S3Refusal) -> MemberListingRequest<VersionName> {
+    private static func request(_ query: String) throws -> MemberListingRequest<VersionName> {
         try MemberListingRequest(versions: S3Query(Array(query.utf8)[...]))
     }
 
@@ -66,7 +64,7 @@ import Testing
         "version-id-marker=null", "key-marker=a&version-id-marker=7", "max-keys=-1",
     ])
     func `invalid markers are invalid arguments`(query: String) {
-        #expect(code { () throws(S3Refusal) in try Self.request(query) } == "InvalidArgument")
+        #expect(code { try Self.request(query) } == "InvalidArgument")
     }
 
     @Test(arguments: [
@@ -82,7 +80,7 @@ import Testing
             try VersioningDocument.read(VersioningDocument.text(versioning).bytes) == versioning)
     }
 
-    private static func lifetime(_ rules: String) throws(S3Refusal) -> Duration {
+    private static func lifetime(_ rules: String) throws -> Duration {
         let text = "<LifecycleConfiguration>\(rules)</LifecycleConfiguration>"
         return try LifecycleDocument.read(Array(text.utf8))
     }
@@ -135,7 +133,7 @@ import Testing
         ),
     ])
     func `an unimplemented lifecycle rule is refused`(rules: String, expected: String) {
-        #expect(code { () throws(S3Refusal) in try Self.lifetime(rules) } == expected)
+        #expect(code { try Self.lifetime(rules) } == expected)
     }
 
     @Test(arguments: [
@@ -148,7 +146,7 @@ import Testing
     ])
     func `an invalid versioning configuration is refused`(text: String, expected: String) {
         #expect(
-            code { () throws(S3Refusal) in try VersioningDocument.read(Array(text.utf8)) }
+            code { try VersioningDocument.read(Array(text.utf8)) }
                 == expected)
     }
 }

@@ -165,10 +165,10 @@ struct LinkScopesTests {
         query: String, expected: LinkOperation?
     ) {
         let read: LinkOperation?
-        do throws(Refusal) {
+        do {
             read = try LinkOperation(rawQuery: Array(query.utf8)[...])
         } catch {
-            #expect(error.kind == .invalidArgument)
+            #expect(Refusal(of: error).kind == .invalidArgument)
             read = nil
         }
         #expect(read == expected)

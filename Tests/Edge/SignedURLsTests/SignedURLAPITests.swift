@@ -8,16 +8,16 @@ import Signing
 import Testing
 
 @Suite struct SignedURLAPITests {
-    private static func read(_ path: String, _ query: String) throws(Refusal) -> NewLinkRequest {
+    private static func read(_ path: String, _ query: String) throws -> NewLinkRequest {
         try NewLinkRequest(rawPath: Array(path.utf8)[...], rawQuery: Array(query.utf8)[...])
     }
 
-    private static func code<Value>(of work: () throws(Refusal) -> Value) -> String? {
-        do throws(Refusal) {
+    private static func code<Value>(of work: () throws -> Value) -> String? {
+        do {
             _ = try work()
             return nil
         } catch {
-            return LinkErrorDocument.code(of: error)
+            return LinkErrorDocument.code(of: Refusal(of: error))
         }
     }
 
@@ -68,7 +68,7 @@ import Testing
     func `an invalid request for a link is refused`(
         path: String, query: String, expected: String
     ) {
-        #expect(Self.code { () throws(Refusal) in try Self.read(path, query) } == expected)
+        #expect(Self.code { try Self.read(path, query) } == expected)
     }
 
     @Test func `the response is one line with the link and its expiry`() {
@@ -107,7 +107,7 @@ import Testing
         #expect(bucket.text == "photos" && key.description == "a/b/é")
         for path in ["photos", "photos/", "ab/c", "photos/%ff"] {
             #expect(
-                Self.code { () throws(Refusal) in try SignedURLAPI.target(Array(path.utf8)[...]) }
+                Self.code { try SignedURLAPI.target(Array(path.utf8)[...]) }
                     != nil, "\(path)")
         }
     }
@@ -151,11 +151,11 @@ import Testing
                     pieces[Int.random(in: 0..<pieces.count, using: &random)]
                 }.joined()
             }
-            do throws(Refusal) {
+            do {
                 let wanted = try Self.read(text(), "expires-in=60&" + text())
                 #expect(wanted.path.isValid)
             } catch {
-                #expect(error.status == .badRequest)
+                #expect(Refusal(of: error).status == .badRequest)
             }
         }
     }

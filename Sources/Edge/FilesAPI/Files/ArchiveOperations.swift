@@ -9,7 +9,7 @@ import Primitives
 
 /// Downloads and uploads whole folders as archives: `/v1/archive/ada/photos`.
 enum ArchiveOperations {
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let file = try FileReference(path: request.captures, field: "path")
         let subject = try request.subject
         let place = try await request.findPresent(file)
@@ -22,7 +22,7 @@ enum ArchiveOperations {
         let drive = file.drive
         let format = request.parameter("format") ?? "zip"
         guard ["zip", "tar"].contains(format) else {
-            throw .invalid("format", "format must be zip or tar")
+            throw Refusal.invalid("format", "format must be zip or tar")
         }
         let includesHashes = try request.flag("hashes")
         if format == "zip" {
@@ -55,7 +55,7 @@ enum ArchiveOperations {
 
     /// Extracts a tar archive into a folder. Entries that can't be stored are reported, and the
     /// rest are stored.
-    static func put(_ request: FilesRequest) async throws(Refusal) {
+    static func put(_ request: FilesRequest) async throws {
         let file = try FileReference(path: request.captures, field: "path")
         let subject = try request.subject
         let drive = try request.drive(file.drive, requiring: .editor, on: file)
@@ -73,7 +73,7 @@ enum ArchiveOperations {
             switch error {
             case .body(let error): throw body.refusal ?? Refusal(of: error)
             case .malformed(let reason):
-                throw .invalid("body", "The archive can't be read: \(reason)")
+                throw Refusal.invalid("body", "The archive can't be read: \(reason)")
             }
         }
         var failures = report.failures.map { failure in

@@ -11,7 +11,7 @@ enum AuditOperations {
     /// The maximum number of pages scanned for account entries, since most entries are about files.
     private static let maxPages = 20
 
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let drive = try DriveOperations.drive(request)
         let isAboutAccount = try self.isAboutAccount(request)
         var subject = try request.subject
@@ -26,7 +26,7 @@ enum AuditOperations {
         if let cursor = request.parameter("cursor") {
             place = Base64.decodeForURL(cursor).map { KeySuffix($0) }
             guard place?.bytes.count == AuditQuery.cursorBytes else {
-                throw .invalidCursor()
+                throw Refusal.invalidCursor()
             }
         }
         let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
@@ -49,7 +49,7 @@ enum AuditOperations {
     }
 
     /// Lists who changed an item and when. Addresses and former locations are for managers only.
-    static func listActivity(_ request: FilesRequest) async throws(Refusal) {
+    static func listActivity(_ request: FilesRequest) async throws {
         let file = try request.file
         let entries = try await request.query(
             ActivityQuery(of: DriveItem(file.path.start, in: file.drive), for: try request.subject))
@@ -62,11 +62,11 @@ enum AuditOperations {
         await request.respond(.ok, ["entries": .array(documents)])
     }
 
-    private static func isAboutAccount(_ request: FilesRequest) throws(Refusal) -> Bool {
+    private static func isAboutAccount(_ request: FilesRequest) throws -> Bool {
         switch request.parameter("about") {
         case nil: return false
         case "account": return true
-        default: throw .invalid("about", "about can only be account")
+        default: throw Refusal.invalid("about", "about can only be account")
         }
     }
 

@@ -14,7 +14,7 @@ struct BatchBody {
     private let content: ArraySlice<UInt8>
 
     /// Reads the whole body, and only then parses it, since the parsed form is much larger.
-    init(of request: FilesRequest) async throws(Refusal) {
+    init(of request: FilesRequest) async throws {
         let type = request.exchange.head.headers.text("content-type")?.lowercased()
         guard type == "application/octet-stream" else {
             self.document = try await request.document(limitBytes: Self.documentLimitBytes)
@@ -28,17 +28,17 @@ struct BatchBody {
         guard line.count <= Self.documentLimitBytes else { throw Refusal(.bodyTooLarge) }
         try await request.memory.reserve(forDocumentOf: line.count, by: try request.subject.user)
         guard let document = JSONBody(parsing: Array(line)) else {
-            throw .invalid("body", "The body must begin with a JSON object on one line")
+            throw Refusal.invalid("body", "The body must begin with a JSON object on one line")
         }
         self.document = document
     }
 
     /// Returns the rest of the body, which must consist of files with these sizes.
-    func contents(ofSizes sizes: [Int]) throws(Refusal) -> [[UInt8]] {
+    func contents(ofSizes sizes: [Int]) throws -> [[UInt8]] {
         let total = sizes.reduce(0, +)
         guard total <= Self.contentLimitBytes else { throw Refusal(.bodyTooLarge) }
         guard total == self.content.count else {
-            throw .invalid(
+            throw Refusal.invalid(
                 "size", "The sizes don't add up to the number of bytes after the JSON line")
         }
         var rest = self.content

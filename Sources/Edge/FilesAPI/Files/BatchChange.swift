@@ -35,10 +35,10 @@ struct BatchChange: Sendable {
     var content: [UInt8] = []
 
     /// - Throws: 400 if the change is malformed.
-    init(_ document: JSONBody) throws(Refusal) {
+    init(_ document: JSONBody) throws {
         guard let verb = Verb(rawValue: try document.requiredText("action")) else {
             let verbs = Verb.allCases.map(\.rawValue).joined(separator: ", ")
-            throw .invalid("action", "action must be one of \(verbs)")
+            throw Refusal.invalid("action", "action must be one of \(verbs)")
         }
         let file =
             switch verb {
@@ -52,12 +52,12 @@ struct BatchChange: Sendable {
         self.replaces = try document.flag("replace")
         self.precondition = try self.precondition(in: document)
         if verb == .setExecutable, try document.choice("executable") == nil {
-            throw .invalid("executable", "executable is missing")
+            throw Refusal.invalid("executable", "executable is missing")
         }
         guard verb == .move || verb == .copy else { return }
         let target = try Self.destination(in: document, orID: "target_id")
         guard target.drive == file.drive else {
-            throw .invalid(
+            throw Refusal.invalid(
                 "parent_id", "A batch can't move or copy to another drive. Send a separate request")
         }
         self.target = target.path
@@ -66,12 +66,12 @@ struct BatchChange: Sendable {
 
     private static func destination(
         in document: JSONBody, orID field: String
-    ) throws(Refusal) -> FileReference {
+    ) throws -> FileReference {
         guard let id = try document.text(field) else { return try FileReference(target: document) }
         return try FileReference(id: id, field: field)
     }
 
-    private static func details(in document: JSONBody) throws(Refusal) -> FileDetails? {
+    private static func details(in document: JSONBody) throws -> FileDetails? {
         guard ["modified_at", "executable", "symlink"].contains(where: document.has) else {
             return nil
         }
@@ -82,11 +82,12 @@ struct BatchChange: Sendable {
         return details
     }
 
-    private func precondition(in document: JSONBody) throws(Refusal) -> ItemPrecondition {
+    private func precondition(in document: JSONBody) throws -> ItemPrecondition {
         var conditions: [ItemPrecondition] = []
         if try document.flag("if_absent") {
             guard [.put, .copy, .createFolder].contains(self.verb) else {
-                throw .invalid("if_absent", "\(self.verb.rawValue) doesn't support if_absent")
+                throw Refusal.invalid(
+                    "if_absent", "\(self.verb.rawValue) doesn't support if_absent")
             }
             conditions.append(.absent)
         }
@@ -95,18 +96,19 @@ struct BatchChange: Sendable {
         }
         if let text = try document.text("if_change") {
             guard let change = UInt128(text) else {
-                throw .invalid("if_change", "if_change must be a whole number")
+                throw Refusal.invalid("if_change", "if_change must be a whole number")
             }
             conditions.append(.change(VersionID(rawValue: change)))
         }
         guard conditions.count <= 1 else {
-            throw .invalid("changes", "Use only one of if_absent, if_version and if_change")
+            throw Refusal.invalid("changes", "Use only one of if_absent, if_version and if_change")
         }
         var precondition = conditions.first ?? .none
         if let place = try document.document("if_at") {
             let at = try FileReference(target: place)
             guard at.drive == self.drive, at.path.names.count == 1 else {
-                throw .invalid("if_at", "if_at must have a parent_id in the same drive, and a name")
+                throw Refusal.invalid(
+                    "if_at", "if_at must have a parent_id in the same drive, and a name")
             }
             precondition = .at(at.path.start, at.path.names[0], and: precondition)
         }
@@ -114,7 +116,9 @@ struct BatchChange: Sendable {
         guard
             precondition == .none || precondition == .absent
                 || ![.createFolder, .restore, .purge].contains(self.verb)
-        else { throw .invalid("changes", "\(self.verb.rawValue) doesn't support this condition") }
+        else {
+            throw Refusal.invalid("changes", "\(self.verb.rawValue) doesn't support this condition")
+        }
         return precondition
     }
 }

@@ -23,14 +23,12 @@ struct BatchOperations: Sendable {
 
     /// Applies the changes, each of which succeeds or fails independently. If one is malformed,
     /// none is applied.
-    static func run(_ request: FilesRequest) async throws(Refusal) {
+    static func run(_ request: FilesRequest) async throws {
         let sender = LiveSubject(try request.subject, request.drives)
         let parsed = try await self.changes(of: request)
         let loop = request.exchange.loop
         let deadline = loop.now + Self.timeout
-        let subject = try await mappingErrors { () throws(DriveError) in
-            try await sender.current(deadline: deadline)
-        }
+        let subject = try await sender.current(deadline: deadline)
         let batch = Self(drives: request.drives, subject: subject, loop: loop, deadline: deadline)
         let changes = parsed.compactMap {
             if case .success(let change) = $0 { change } else { nil }
@@ -48,11 +46,11 @@ struct BatchOperations: Sendable {
     /// Reads the body. An invalid name fails only its own change, since names come from users.
     private static func changes(
         of request: FilesRequest
-    ) async throws(Refusal) -> [Result<BatchChange, Refusal>] {
+    ) async throws -> [Result<BatchChange, Refusal>] {
         let body = try await BatchBody(of: request)
         let document = body.document
         guard let values = try document.list("changes", limit: Self.maxChanges) else {
-            throw .invalid("changes", "changes is missing")
+            throw Refusal.invalid("changes", "changes is missing")
         }
         let life = try document.text("life")
         var changes: [Result<BatchChange, Refusal>] = []
@@ -60,11 +58,11 @@ struct BatchOperations: Sendable {
         var checkedDrive: BucketName?
         for value in values {
             guard value.names != nil else {
-                throw .invalid("changes", "A change must be an object")
+                throw Refusal.invalid("changes", "A change must be an object")
             }
             let member = JSONBody(value)
             sizes.append(try self.contentSize(of: member))
-            do throws(Refusal) {
+            do {
                 let change = try BatchChange(member)
                 if change.drive != checkedDrive {
                     try await request.checkLife(life, of: change.drive)
@@ -72,10 +70,11 @@ struct BatchOperations: Sendable {
                 checkedDrive = change.drive
                 changes.append(.success(change))
             } catch {
-                guard let field = error.field, ["name", "path"].contains(field),
+                let refusal = Refusal(of: error)
+                guard let field = refusal.field, ["name", "path"].contains(field),
                     try member.text(field) != nil
                 else { throw error }
-                changes.append(.failure(error))
+                changes.append(.failure(refusal))
             }
         }
         return zip(changes, try body.contents(ofSizes: sizes)).map { parsed, content in
@@ -87,10 +86,11 @@ struct BatchOperations: Sendable {
         }
     }
 
-    private static func contentSize(of change: JSONBody) throws(Refusal) -> Int {
+    private static func contentSize(of change: JSONBody) throws -> Int {
         guard try change.text("action") == BatchChange.Verb.put.rawValue else { return 0 }
         guard let size = try change.number("size"), size <= FileBatch.largestFileBytes else {
-            throw .invalid("size", "size must be a number from 0 to \(FileBatch.largestFileBytes)")
+            throw Refusal.invalid(
+                "size", "size must be a number from 0 to \(FileBatch.largestFileBytes)")
         }
         return Int(size)
     }

@@ -16,7 +16,7 @@ import Wire
 enum ChangeOperations {
     private static let maxWaitSeconds = 60
 
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let subject = try request.subject
         var folder = FileReference(subject.user.drive, ItemPath())
         if let id = request.parameter("folder") {
@@ -28,7 +28,9 @@ enum ChangeOperations {
         try await request.checkLife(life, of: folder.drive)
         let text = request.parameter("since")
         if let text {
-            guard var cursor = ChangeCursor(text: text) else { throw .invalidCursor("since") }
+            guard var cursor = ChangeCursor(text: text) else {
+                throw Refusal.invalidCursor("since")
+            }
             let seen = try self.seen(request)
             if cursor.places.isEmpty, seen.isEmpty, wait > 0,
                 try await self.holds(request, for: folder, after: cursor.since, seconds: wait)
@@ -61,13 +63,13 @@ enum ChangeOperations {
     }
 
     /// Returns the change numbers that the client has got from other requests, such as its writes.
-    private static func seen(_ request: FilesRequest) throws(Refusal) -> [VersionID] {
+    private static func seen(_ request: FilesRequest) throws -> [VersionID] {
         let words = request.parameter("seen")?.splitBytes(separator: ",") ?? []
         // The cursor has the other two.
         let limit = ItemChangesQuery.maxSeen - 2
         let seen = words.prefix(limit).compactMap { UInt128($0).map(VersionID.init) }
         guard seen.count == words.count else {
-            throw .invalid("seen", "seen must be a list of at most \(limit) change numbers")
+            throw Refusal.invalid("seen", "seen must be a list of at most \(limit) change numbers")
         }
         return seen
     }
@@ -75,12 +77,11 @@ enum ChangeOperations {
     /// Returns `nil` if no drive with the query's history exists.
     private static func changes(
         _ query: ItemChangesQuery, _ request: FilesRequest
-    ) async throws(Refusal) -> ItemChanges? {
+    ) async throws -> ItemChanges? {
         let deadline = request.exchange.loop.now + .seconds(10)
-        do throws(DriveError) {
+        do throws {
             return try await request.drives.query(query, deadline: deadline)
-        } catch {
-            guard error == .refused(.noSuchDrive) else { throw Refusal(of: error) }
+        } catch DriveError.refused(.noSuchDrive) {
             return nil
         }
     }
@@ -89,17 +90,14 @@ enum ChangeOperations {
     /// answered now.
     private static func holds(
         _ request: FilesRequest, for folder: FileReference, after change: VersionID, seconds: Int
-    ) async throws(Refusal) -> Bool {
+    ) async throws -> Bool {
         let subject = try request.subject
         let deadline = request.deadline
         let watchers = request.drives.objects.driveWatchers
         let watch: DriveWatch
         // Start watching before the lookup, so that no change is missed in between.
-        do throws(ClusterError) {
-            // The user's own drive reports the revocation of their credentials.
-            watch = try await watchers.watch(
-                [folder.drive, subject.user.drive], deadline: deadline)
-        } catch { throw Refusal(of: error) }
+        // The user's own drive reports the revocation of their credentials.
+        watch = try await watchers.watch([folder.drive, subject.user.drive], deadline: deadline)
         let found: FoundItem
         do throws(DriveError) {
             found = try await request.drives.find(
@@ -107,7 +105,7 @@ enum ChangeOperations {
         } catch {
             watchers.end(watch)
             if case .refused = error { return false }
-            throw Refusal(of: error)
+            throw error
         }
         if found.item.change == change, request.hold(watch, seconds: seconds) { return true }
         watchers.end(watch)

@@ -8,7 +8,7 @@ import Primitives
 
 /// Downloads and uploads file content by path: `/v1/content/ada/photos/a.jpg`.
 enum ContentOperations {
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let file = try FileReference(path: request.captures, field: "path")
         let version = try request.parameter("version_id").map(VersionOperations.id)
         try await self.send(file, version: version, request)
@@ -16,7 +16,7 @@ enum ContentOperations {
 
     static func send(
         _ file: FileReference, version: VersionID?, _ request: FilesRequest
-    ) async throws(Refusal) {
+    ) async throws {
         let subject = try request.subject
         let found = try await request.find(file, version: version, withBytes: true)
         guard found.place.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
@@ -32,18 +32,18 @@ enum ContentOperations {
             isDownload: isDownload, mayCompress: true)
     }
 
-    static func put(_ request: FilesRequest) async throws(Refusal) {
+    static func put(_ request: FilesRequest) async throws {
         let file = try FileReference(path: request.captures, field: "path")
         // A file ID alone is a valid path too.
         guard !file.path.names.isEmpty || file.path.start != .root else {
-            throw .invalid("path", "The path names a drive, not a file in it")
+            throw Refusal.invalid("path", "The path names a drive, not a file in it")
         }
         var upload = DriveAccess.Upload(to: file.path, in: file.drive, by: try request.subject)
         upload.precondition = try request.precondition()
         let head = request.exchange.head
         // RFC 9110 §14.5: a partial body must not replace the whole file.
         guard !head.headers.contains("content-range") else {
-            throw .invalid("Content-Range", "Send the whole file, or use /v1/uploads")
+            throw Refusal.invalid("Content-Range", "Send the whole file, or use /v1/uploads")
         }
         let options = try PutOptions(head)
         upload.stated = options.stated
@@ -55,7 +55,7 @@ enum ContentOperations {
         upload.details.isExecutable = try request.flag("executable")
         if let time = request.parameter("modified_at") {
             guard let nanoseconds = ISOTime.nanoseconds(of: time) else {
-                throw .invalid(
+                throw Refusal.invalid(
                     "modified_at", "modified_at must be a time such as 2026-11-20T09:00:00Z")
             }
             upload.details.modifiedNanoseconds = nanoseconds

@@ -37,7 +37,7 @@ enum DownloadURLOperations {
     // MARK: Creating
 
     /// `POST /v1/download-urls`.
-    static func create(_ request: FilesRequest) async throws(Refusal) {
+    static func create(_ request: FilesRequest) async throws {
         let document = try await request.document(limitBytes: Self.documentLimitBytes)
         try document.allow(only: ["files", "life", "expires_in", "network", "bind_session"])
         let terms = try self.terms(in: document, at: request.drives.environment.wallClock)
@@ -79,20 +79,18 @@ enum DownloadURLOperations {
             ?? request.exchange.origin
     }
 
-    private static func terms(
-        in document: JSONBody, at now: Timestamp
-    ) throws(Refusal) -> DriveURLs.Terms {
+    private static func terms(in document: JSONBody, at now: Timestamp) throws -> DriveURLs.Terms {
         var expiry = (now.seconds / Self.windowSeconds + 2) * Self.windowSeconds
         if let seconds = try document.number("expires_in") {
             guard Self.lifetimeSeconds.contains(seconds) else {
-                throw .invalid("expires_in", "expires_in must be from 1 to 604800 seconds")
+                throw Refusal.invalid("expires_in", "expires_in must be from 1 to 604800 seconds")
             }
             expiry = now.seconds + Int64(seconds)
         }
         var terms = DriveURLs.Terms(.read, expirySeconds: expiry)
         if let text = try document.text("network") {
             guard let network = IPNetwork(text) else {
-                throw .invalid("network", "network must be an IP address or a CIDR range")
+                throw Refusal.invalid("network", "network must be an IP address or a CIDR range")
             }
             terms.network = network
         }
@@ -100,7 +98,7 @@ enum DownloadURLOperations {
         return terms
     }
 
-    private static func files(in document: JSONBody) throws(Refusal) -> ([Wanted], BucketName) {
+    private static func files(in document: JSONBody) throws -> ([Wanted], BucketName) {
         var files: [Wanted] = []
         for value in try document.list("files", limit: Self.maxFiles) ?? [] {
             let member = JSONBody(value)
@@ -113,12 +111,14 @@ enum DownloadURLOperations {
             files.append(
                 Wanted(
                     file: file, version: try member.text("version_id").map(VersionOperations.id),
-                    thumbnail: try member.text("thumbnail").map { (name) throws(Refusal) in
+                    thumbnail: try member.text("thumbnail").map { name in
                         try ThumbnailOperations.size(named: name, field: "thumbnail")
                     }))
         }
         guard let drive = files.first?.file.drive, files.allSatisfy({ $0.file.drive == drive })
-        else { throw .invalid("files", "files must have at least one entry, all in one drive") }
+        else {
+            throw Refusal.invalid("files", "files must have at least one entry, all in one drive")
+        }
         return (files, drive)
     }
 
@@ -151,21 +151,20 @@ enum DownloadURLOperations {
 
     // MARK: Serving
 
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let (file, version) = try self.open(request)
         try await ContentOperations.send(file, version: version, request)
     }
 
-    static func getThumbnail(_ request: FilesRequest) async throws(Refusal) {
+    static func getThumbnail(_ request: FilesRequest) async throws {
         let (file, version) = try self.open(request)
         let size = try ThumbnailOperations.size(named: request.captures[2], field: "size")
         try await ThumbnailOperations.send(file, size, version: version, request)
     }
 
     /// Returns what the request's URL names, and lets caches serve that URL again.
-    private static func open(_ request: FilesRequest) throws(Refusal) -> (FileReference, VersionID)
-    {
-        guard let url = request.signedURL else { throw .notSignedIn }
+    private static func open(_ request: FilesRequest) throws -> (FileReference, VersionID) {
+        guard let url = request.signedURL else { throw Refusal.notSignedIn }
         let file = try request.file
         request.exchange.allowReuse(
             until: url.expires, network: url.policy.network,

@@ -22,16 +22,15 @@ enum DriveLife {
 
 extension FilesRequest {
     /// Throws 409 unless `life` is `nil` or the drive's. It needs only the edge's cached bucket.
-    func checkLife(_ life: String?, of drive: BucketName) async throws(Refusal) {
+    func checkLife(_ life: String?, of drive: BucketName) async throws {
         guard let life else { return }
-        do throws(DriveError) {
+        do throws {
             // The body may have taken longer than the request's deadline.
             let deadline = self.drives.objects.callDeadline
             let created = try await self.drives.open(drive, deadline: deadline).bucket.created
             if DriveLife.token(created: created) == life { return }
-        } catch {
+        } catch DriveError.refused {
             // A missing drive gets the same answer, which hides whether it exists.
-            guard case .refused = error else { throw Refusal(of: error) }
         }
         throw DriveLife.refusal
     }

@@ -8,21 +8,19 @@ import Primitives
 
 enum DriveOperations {
     /// Returns the drive in the `drive` parameter, or by default the user's own.
-    static func drive(_ request: FilesRequest) throws(Refusal) -> BucketName {
+    static func drive(_ request: FilesRequest) throws -> BucketName {
         guard let text = request.parameter("drive") else { return try request.user.drive }
         guard let drive = BucketName(text) else {
-            throw .invalid("drive", "Invalid drive name")
+            throw Refusal.invalid("drive", "Invalid drive name")
         }
         return drive
     }
 
     /// Returns the user's own drive, their teams' drives, and the drives shared with them as a
     /// whole.
-    static func drives(_ request: FilesRequest) async throws(Refusal) -> [BucketName] {
+    static func drives(_ request: FilesRequest) async throws -> [BucketName] {
         let subject = try request.subject
-        var drives = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.teamDrives(of: subject, deadline: request.deadline)
-        }
+        var drives = try await request.drives.teamDrives(of: subject, deadline: request.deadline)
         drives.insert(subject.user.drive, at: 0)
         for share in try await ShareOperations.shares(request)
         where share.notice.item.number == .root && !drives.contains(share.notice.item.drive) {
@@ -31,19 +29,18 @@ enum DriveOperations {
         return drives
     }
 
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         if let owner = request.parameter("owner") {
             return try await self.list(ofOwner: owner, request)
         }
         let subject = try request.subject
         var documents: [JSONValue] = []
         for drive in try await self.drives(request) {
-            do throws(DriveError) {
+            do throws {
                 let handle = request.drives.drive(drive, for: subject, deadline: request.deadline)
                 documents.append(self.describe(try await handle.usage(), drive))
-            } catch {
+            } catch DriveError.refused {
                 // The user may have just lost access, or may see only part of the drive.
-                guard case .refused = error else { throw Refusal(of: error) }
             }
         }
         await request.respond(.ok, .object([Member("drives", .array(documents))]))
@@ -51,16 +48,14 @@ enum DriveOperations {
 
     /// Lists the usage and quotas of a user's or team's drives for administrators, without
     /// revealing any files.
-    private static func list(ofOwner text: String, _ request: FilesRequest) async throws(Refusal) {
+    private static func list(ofOwner text: String, _ request: FilesRequest) async throws {
         try await request.require(.administrators)
         guard let owner = UserName(text) else {
-            throw .invalid("owner", "owner must be the name of a user or team")
+            throw Refusal.invalid("owner", "owner must be the name of a user or team")
         }
         let deadline = request.deadline
-        let buckets = try await mappingErrors { () throws(AccessError) in
-            try await request.drives.objects.buckets.listBuckets(
-                of: owner.owner, deadline: deadline)
-        }
+        let buckets = try await request.drives.objects.buckets.listBuckets(
+            of: owner.owner, deadline: deadline)
         var documents: [JSONValue] = []
         for drive in buckets where drive.isDrive {
             let use = try await request.query(DriveQuery(drive.name, for: Subject(owner)))
@@ -70,19 +65,17 @@ enum DriveOperations {
     }
 
     /// Sets a drive's quota.
-    static func change(_ request: FilesRequest) async throws(Refusal) {
+    static func change(_ request: FilesRequest) async throws {
         guard let drive = BucketName(request.captures[0]) else {
             throw Refusal(.notFound, code: "no-such-drive", "Invalid drive name")
         }
         let document = try await request.document()
         guard document.has("quota_bytes") else {
-            throw .invalid("quota_bytes", "quota_bytes is missing")
+            throw Refusal.invalid("quota_bytes", "quota_bytes is missing")
         }
         let quota = try document.number("quota_bytes")
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.setQuota(
-                quota, of: drive, by: request.credential, deadline: request.deadline)
-        }
+        try await request.accounts.setQuota(
+            quota, of: drive, by: request.credential, deadline: request.deadline)
         await request.respond(.noContent)
     }
 

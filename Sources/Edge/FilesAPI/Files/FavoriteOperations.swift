@@ -8,11 +8,9 @@ import Primitives
 /// A user's favorites, which only they can see.
 enum FavoriteOperations {
     /// Lists the favorites that the user can open and that aren't in the trash.
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let favorites = try self.favorites(of: request)
-        let places = try await mappingErrors { () throws(DriveError) in
-            try await favorites.places()
-        }
+        let places = try await favorites.places()
         var files: [JSONValue] = []
         var unavailable: Set<BucketName> = []
         for (item, result) in places {
@@ -27,10 +25,10 @@ enum FavoriteOperations {
             .ok, ["files": .array(files), "unavailable": SearchOperations.names(of: unavailable)])
     }
 
-    static func add(_ request: FilesRequest) async throws(Refusal) {
+    static func add(_ request: FilesRequest) async throws {
         let (file, favorites) = (try request.file, try self.favorites(of: request))
         let item = DriveItem(try await request.findPresent(file).item.number, in: file.drive)
-        guard try await mappingErrors({ () throws(DriveError) in try await favorites.add(item) })
+        guard try await favorites.add(item)
         else {
             throw Refusal(
                 .conflict, code: "too-many-favorites",
@@ -39,15 +37,13 @@ enum FavoriteOperations {
         await request.respond(.noContent)
     }
 
-    static func remove(_ request: FilesRequest) async throws(Refusal) {
+    static func remove(_ request: FilesRequest) async throws {
         let (file, favorites) = (try request.file, try self.favorites(of: request))
-        try await mappingErrors { () throws(DriveError) in
-            try await favorites.remove(DriveItem(file.path.start, in: file.drive))
-        }
+        try await favorites.remove(DriveItem(file.path.start, in: file.drive))
         await request.respond(.noContent)
     }
 
-    private static func favorites(of request: FilesRequest) throws(Refusal) -> UserFavorites {
+    private static func favorites(of request: FilesRequest) throws -> UserFavorites {
         UserFavorites(of: try request.subject, request.drives, deadline: request.deadline)
     }
 }

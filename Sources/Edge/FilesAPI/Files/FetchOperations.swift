@@ -17,7 +17,7 @@ enum FetchOperations {
     /// What a stalled response holds: manifests, files that were read ahead, and its output.
     private static let bufferBytes = 4 << 20
 
-    static func run(_ request: FilesRequest) async throws(Refusal) {
+    static func run(_ request: FilesRequest) async throws {
         let document = try await request.document(
             limitBytes: Self.documentLimitBytes, bufferBytes: Self.bufferBytes)
         let (files, drive) = try self.files(in: document)
@@ -26,13 +26,9 @@ enum FetchOperations {
             files, in: drive, for: try request.subject, request.drives, on: request.exchange.loop)
         var large: ArraySlice<UInt8>?
         try await request.respondStreaming(contentType: "application/octet-stream") {
-            () throws(Refusal) in
             var piece: [UInt8] = []
             while large == nil, piece.count < Self.pieceBytes {
-                let part: FileFetch.Part?
-                do throws(DriveError) { part = try await fetch.next() } catch {
-                    throw Refusal(of: error)
-                }
+                let part = try await fetch.next()
                 switch part {
                 case nil: return piece.isEmpty ? nil : piece[...]
                 case .bytes(let bytes) where bytes.count >= Self.pieceBytes: large = bytes
@@ -52,9 +48,7 @@ enum FetchOperations {
         }
     }
 
-    private static func files(
-        in document: JSONBody
-    ) throws(Refusal) -> ([FileFetch.File], BucketName) {
+    private static func files(in document: JSONBody) throws -> ([FileFetch.File], BucketName) {
         var files: [FileFetch.File] = []
         var drive: BucketName?
         var rangesLeft = Self.maxRanges
@@ -62,7 +56,7 @@ enum FetchOperations {
             let member = JSONBody(value)
             let file = try FileReference(id: try member.requiredText("id"), field: "id")
             guard file.drive == drive ?? file.drive else {
-                throw .invalid("id", "All files must be in the same drive")
+                throw Refusal.invalid("id", "All files must be in the same drive")
             }
             drive = file.drive
             let version = try member.text("version_id").map(VersionOperations.id)
@@ -73,11 +67,13 @@ enum FetchOperations {
                     ContentsQuery.File(file.path.start, version: version),
                     ranges: ranges ?? [0..<UInt64.max]))
         }
-        guard let drive else { throw .invalid("files", "files must have at least one entry") }
+        guard let drive else {
+            throw Refusal.invalid("files", "files must have at least one entry")
+        }
         return (files, drive)
     }
 
-    private static func ranges(_ values: [JSONValue]) throws(Refusal) -> [Range<UInt64>] {
+    private static func ranges(_ values: [JSONValue]) throws -> [Range<UInt64>] {
         var ranges: [Range<UInt64>] = []
         for value in values {
             guard case .array(let pair) = value, pair.count == 2,
@@ -85,7 +81,7 @@ enum FetchOperations {
                 let length = pair[1].integer(as: UInt64.self), length <= UInt64.max - offset,
                 offset >= ranges.last?.upperBound ?? 0
             else {
-                throw .invalid(
+                throw Refusal.invalid(
                     "ranges",
                     "Each range must be [offset, length], and begin after the previous one"
                 )

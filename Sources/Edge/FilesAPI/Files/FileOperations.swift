@@ -8,9 +8,9 @@ import Primitives
 
 /// Operations on files and folders, other than transferring content.
 enum FileOperations {
-    static func find(_ request: FilesRequest) async throws(Refusal) {
+    static func find(_ request: FilesRequest) async throws {
         guard let path = request.parameter("path") else {
-            throw .invalid("path", "path is missing: /v1/files?path=ada/photos")
+            throw Refusal.invalid("path", "path is missing: /v1/files?path=ada/photos")
         }
         let file = try FileReference(path: path, field: "path")
         guard request.parameter("children") != nil else {
@@ -28,19 +28,17 @@ enum FileOperations {
         }
     }
 
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let file = try request.file
-        do throws(Refusal) { try await self.respond(with: file, request) } catch {
-            guard error.status == .notFound,
+        do { try await self.respond(with: file, request) } catch {
+            guard Refusal(of: error).status == .notFound,
                 let coming = try await UploadOperations.file(file, request)
             else { throw error }
             await request.respond(.ok, coming)
         }
     }
 
-    private static func respond(
-        with file: FileReference, _ request: FilesRequest
-    ) async throws(Refusal) {
+    private static func respond(with file: FileReference, _ request: FilesRequest) async throws {
         await self.respond(.ok, try await request.find(file).place, in: file.drive, request)
     }
 
@@ -58,7 +56,7 @@ enum FileOperations {
         }
     }
 
-    static func children(_ request: FilesRequest) async throws(Refusal) {
+    static func children(_ request: FilesRequest) async throws {
         let folder = try request.file
         let limit = try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000)
         let page = try await self.page(of: folder, limit: limit, request)
@@ -71,14 +69,14 @@ enum FileOperations {
 
     private static func page(
         of folder: FileReference, limit: Int, _ request: FilesRequest
-    ) async throws(Refusal) -> FolderPage {
+    ) async throws -> FolderPage {
         let drive = try request.drive(folder.drive)
         var after: [UInt8]?
         if let cursor = request.parameter("cursor") {
             guard let key = Base64.decodeForURL(cursor),
                 CatalogLimits.itemKeyBytes.contains(key.count)
             else {
-                throw .invalidCursor()
+                throw Refusal.invalidCursor()
             }
             after = key
         }
@@ -107,7 +105,7 @@ enum FileOperations {
         ])
     }
 
-    static func createFolder(_ request: FilesRequest) async throws(Refusal) {
+    static func createFolder(_ request: FilesRequest) async throws {
         let document = try await request.document()
         let target = try FileReference(target: document)
         let folder = try await request.drive(target.drive, requiring: .editor, on: target)
@@ -116,7 +114,7 @@ enum FileOperations {
     }
 
     /// Renames or moves an item.
-    static func move(_ request: FilesRequest) async throws(Refusal) {
+    static func move(_ request: FilesRequest) async throws {
         let source = try request.file
         let document = try await request.document()
         let item = try await request.findPresent(source).item
@@ -124,7 +122,7 @@ enum FileOperations {
         if try document.text("path") == nil, try document.text("parent_id") == nil {
             let text = try document.requiredText("name")
             guard let name = ItemName(text) else {
-                throw .invalid("name", ItemName.error(in: text))
+                throw Refusal.invalid("name", ItemName.error(in: text))
             }
             target = FileReference(source.drive, ItemPath(from: .none, [name]))
         } else {
@@ -144,11 +142,11 @@ enum FileOperations {
     private static func move(
         _ source: FileReference, _ item: Item, to target: FileReference,
         _ document: JSONBody, _ request: FilesRequest
-    ) async throws(Refusal) {
+    ) async throws {
         // Without this check, a user who can't remove the source would end up with a copy.
         let subject = try request.subject
         let folder = FileReference(source.drive, ItemPath(from: item.folder))
-        try await request.perform(as: .editor, on: folder) { () throws(DriveError) in
+        try await request.perform(as: .editor, on: folder) {
             do throws(DriveError) {
                 let found = try await request.drives.find(
                     folder.path, in: folder.drive, for: subject, deadline: request.deadline
@@ -184,7 +182,7 @@ enum FileOperations {
     private static let stepTimeout: Duration = .seconds(30)
 
     /// Copies a file, or a folder recursively, within a drive or to another one.
-    static func copy(_ request: FilesRequest) async throws(Refusal) {
+    static func copy(_ request: FilesRequest) async throws {
         let source = try request.file
         let document = try await request.document()
         let target = try FileReference(target: document)
@@ -195,7 +193,7 @@ enum FileOperations {
         }
         let wanted = try self.copy(
             source, to: target, document, replacing: try request.precondition(), request)
-        let copy = try await request.perform(as: .editor, on: target) { () throws(DriveError) in
+        let copy = try await request.perform(as: .editor, on: target) {
             do throws(DriveError) {
                 return try await request.drives.copy(
                     wanted, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
@@ -211,7 +209,7 @@ enum FileOperations {
     private static func copy(
         _ source: FileReference, to target: FileReference, _ document: JSONBody,
         replacing replaced: ItemPrecondition, _ request: FilesRequest
-    ) throws(Refusal) -> DriveAccess.Copy {
+    ) throws -> DriveAccess.Copy {
         var copy = DriveAccess.Copy(
             source.path, in: source.drive, to: target.path, in: target.drive,
             by: try request.subject)
@@ -220,7 +218,7 @@ enum FileOperations {
         return copy
     }
 
-    static func delete(_ request: FilesRequest) async throws(Refusal) {
+    static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
         let deleted = try await request.drive(file.drive, requiring: .editor, on: file)
             .delete(file.path, precondition: try request.precondition())

@@ -16,9 +16,9 @@ struct FileReference {
     }
 
     /// - Parameter field: The parameter or member that the ID came from, for error messages.
-    init(id: String, field: String) throws(Refusal) {
+    init(id: String, field: String) throws {
         guard let item = Self.item(id) else {
-            throw .invalid(field, "\(field) must be a file ID such as ada:1k9x")
+            throw Refusal.invalid(field, "\(field) must be a file ID such as ada:1k9x")
         }
         self.init(item.drive, ItemPath(from: item.number))
     }
@@ -35,33 +35,34 @@ struct FileReference {
         self.item(word) ?? BucketName(word).map { DriveItem(.root, in: $0) }
     }
 
-    init(path: [String], field: String) throws(Refusal) {
+    init(path: [String], field: String) throws {
         guard let first = path.first, let start = Self.start(first) else {
-            throw .invalid(
+            throw Refusal.invalid(
                 field,
                 "A path must begin with a drive name or a folder ID, as in ada/photos/2026")
         }
         var names: [ItemName] = []
         for word in path.dropFirst() {
             guard let name = ItemName(word) else {
-                throw .invalid(field, ItemName.error(in: word))
+                throw Refusal.invalid(field, ItemName.error(in: word))
             }
             names.append(name)
         }
         guard names.count <= CatalogLimits.itemDepth else {
-            throw .invalid(field, "The path has more than \(CatalogLimits.itemDepth) components")
+            throw Refusal.invalid(
+                field, "The path has more than \(CatalogLimits.itemDepth) components")
         }
         self.init(start.drive, ItemPath(from: start.number, names))
     }
 
-    init(path: String, field: String) throws(Refusal) {
+    init(path: String, field: String) throws {
         try self.init(path: path.splitBytes(separator: "/").map(String.init), field: field)
     }
 
     /// Reads a destination from a body's `path`, or its `parent_id` and `name`.
     ///
     /// - Parameter defaultName: The name to use if the body gives only a folder.
-    init(target document: JSONBody, defaultName: ItemName? = nil) throws(Refusal) {
+    init(target document: JSONBody, defaultName: ItemName? = nil) throws {
         if let path = try document.text("path", limitBytes: 1 << 14) {
             try self.init(path: path, field: "path")
             return
@@ -72,7 +73,7 @@ struct FileReference {
         var name = defaultName
         if let text { name = ItemName(text) }
         guard let name else {
-            throw .invalid("name", ItemName.error(in: text ?? ""))
+            throw Refusal.invalid("name", ItemName.error(in: text ?? ""))
         }
         self.init(folder.drive, ItemPath(from: folder.path.start, [name]))
     }

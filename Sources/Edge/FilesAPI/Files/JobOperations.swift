@@ -15,21 +15,19 @@ enum JobOperations {
                 ?? false
     }
 
-    static func jobs(_ request: FilesRequest) throws(Refusal) -> DriveJobs {
+    static func jobs(_ request: FilesRequest) throws -> DriveJobs {
         DriveJobs(request.drives, for: try request.subject, on: request.exchange.loop)
     }
 
     static func start(
         _ source: LocatedItem, in drive: BucketName, to target: FileReference, isMove: Bool,
         _ document: JSONBody, _ request: FilesRequest
-    ) async throws(Refusal) {
+    ) async throws {
         let jobs = try self.jobs(request)
         let createsParents = try document.flag("parents")
-        let job = try await mappingErrors { () throws(DriveError) in
-            try await jobs.start(
-                source, in: drive, to: target.path, in: target.drive, isMove: isMove,
-                createsParents: createsParents)
-        }
+        let job = try await jobs.start(
+            source, in: drive, to: target.path, in: target.drive, isMove: isMove,
+            createsParents: createsParents)
         await self.respond(started: job, request)
     }
 
@@ -39,19 +37,17 @@ enum JobOperations {
         }
     }
 
-    private static func all(_ request: FilesRequest) async throws(Refusal) -> [DriveJob] {
+    private static func all(_ request: FilesRequest) async throws -> [DriveJob] {
         let jobs = try self.jobs(request)
-        return try await mappingErrors { () throws(DriveError) in
-            try await jobs.jobs(deadline: request.deadline)
-        }
+        return try await jobs.jobs(deadline: request.deadline)
     }
 
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let jobs = try await self.all(request).map(self.describe)
         await request.respond(.ok, .object([Member("jobs", .array(jobs))]))
     }
 
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let id = UInt64(request.captures[0], radix: 16)
         guard let job = try await self.all(request).first(where: { $0.id == id }) else {
             throw Refusal(.notFound, code: "no-such-job", "You have no such job")

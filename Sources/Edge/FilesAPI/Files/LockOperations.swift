@@ -8,7 +8,7 @@ import Primitives
 /// Listing and breaking the locks that WebDAV clients hold.
 enum LockOperations {
     /// Lists the locks that cover an item, and those on its descendants.
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let file = try request.file
         let found = try await request.drive(file.drive).locks(of: file.path)
         let place = found.place
@@ -33,10 +33,10 @@ enum LockOperations {
     }
 
     /// Releases the user's own lock, or lets a manager break another user's.
-    static func delete(_ request: FilesRequest) async throws(Refusal) {
+    static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
         guard let token = LockToken(request.captures[1]) else {
-            throw .invalid("lock_id", "lock_id is not a valid lock ID")
+            throw Refusal.invalid("lock_id", "lock_id is not a valid lock ID")
         }
         try await request.drive(file.drive, requiring: .manager, on: file)
             .unlock(file.path, token: token)

@@ -8,17 +8,16 @@ import Primitives
 /// Lists and undoes mass deletions, which may have been mistakes.
 enum MassDeletionOperations {
     /// Lists the mass deletions in the user's own drive, and in other drives that they may edit.
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let (subject, deadline) = (try request.subject, request.deadline)
         var documents: [JSONValue] = []
         for drive in try await DriveOperations.drives(request) {
-            do throws(DriveError) {
+            do throws {
                 documents += try await request.drives.massDeletions(
                     in: drive, for: subject, deadline: deadline
                 ).map { self.describe($0, in: drive) }
-            } catch {
+            } catch DriveError.refused {
                 // The user may have just lost access.
-                guard case .refused = error else { throw Refusal(of: error) }
             }
         }
         await request.respond(.ok, .object([Member("deletions", .array(documents))]))
@@ -33,25 +32,22 @@ enum MassDeletionOperations {
         ])
     }
 
-    static func restore(_ request: FilesRequest) async throws(Refusal) {
+    static func restore(_ request: FilesRequest) async throws {
         let document = try await request.document()
         guard let drive = BucketName(try document.requiredText("drive")) else {
-            throw .invalid("drive", "Invalid drive name")
+            throw Refusal.invalid("drive", "Invalid drive name")
         }
         let since = try self.time("since", document)
         let until = try self.time("until", document)
         let subject = try request.subject
-        let (restored, failed, isTruncated) = try await mappingErrors { () throws(DriveError) in
-            do throws(DriveError) {
-                return try await request.drives.restoreAll(
-                    in: drive, since: since, until: until, by: subject,
-                    stepTimeout: .seconds(30))
-            } catch {
-                // A missing drive must look like one that the user can't see, whose trash appears
-                // empty.
-                guard error == .refused(.noSuchDrive) else { throw error }
-                return (0, 0, false)
-            }
+        var (restored, failed, isTruncated) = (0, 0, false)
+        do throws {
+            (restored, failed, isTruncated) = try await request.drives.restoreAll(
+                in: drive, since: since, until: until, by: subject,
+                stepTimeout: .seconds(30))
+        } catch DriveError.refused(.noSuchDrive) {
+            // A missing drive must look like one that the user can't see, whose trash appears
+            // empty.
         }
         await request.respond(
             .ok,
@@ -61,9 +57,9 @@ enum MassDeletionOperations {
             ]))
     }
 
-    private static func time(_ name: String, _ document: JSONBody) throws(Refusal) -> Timestamp {
+    private static func time(_ name: String, _ document: JSONBody) throws -> Timestamp {
         guard let nanoseconds = ISOTime.nanoseconds(of: try document.requiredText(name)) else {
-            throw .invalid(name, "\(name) must be a time such as 2026-11-20T09:00:00Z")
+            throw Refusal.invalid(name, "\(name) must be a time such as 2026-11-20T09:00:00Z")
         }
         return Timestamp(milliseconds: nanoseconds / 1_000_000)
     }

@@ -17,7 +17,7 @@ enum NotificationOperations {
     private static let pollInterval: Duration = .seconds(5)
     private static let pingInterval: Duration = .seconds(30)
 
-    static func wait(_ request: FilesRequest) async throws(Refusal) {
+    static func wait(_ request: FilesRequest) async throws {
         if request.exchange.head.headers.contains("upgrade") {
             return try await self.stream(request)
         }
@@ -41,10 +41,10 @@ enum NotificationOperations {
         ])
     }
 
-    private static func stream(_ request: FilesRequest) async throws(Refusal) {
+    private static func stream(_ request: FilesRequest) async throws {
         let view = try await ChangeView(request)
         let opened: WebSocketConnection?
-        do throws(Refusal) { opened = try await request.exchange.switchToWebSocket() } catch {
+        do { opened = try await request.exchange.switchToWebSocket() } catch {
             view.end(request)
             throw error
         }
@@ -56,7 +56,7 @@ enum NotificationOperations {
             while try await socket.processIncoming() {
                 let account = view.account
                 var changes: [JSONValue]
-                do throws(Refusal) {
+                do {
                     changes = try await view.next(until: loop.now + Self.pollInterval, request)
                         .map(self.describe)
                 } catch {
@@ -111,12 +111,12 @@ private final class ChangeView {
     private var inbox: Inbox?
     private static let stepTimeout: Duration = .seconds(10)
 
-    init(_ request: FilesRequest) async throws(Refusal) {
+    init(_ request: FilesRequest) async throws {
         let places = try await Self.places(request)
         self.teams = request.signedIn?.user.teams
         // Start watching before the first poll, so that no change is missed in between.
         self.watch = try await Self.watch(places, request)
-        do throws(Refusal) {
+        do {
             self.changes = try await Self.poll(at: places, request)
             self.inbox = try await Self.inbox(request)
         } catch {
@@ -149,7 +149,7 @@ private final class ChangeView {
 
     /// Waits until about `deadline` for changes. Returns the items that changed since the last
     /// call, including those where the user's role changed or that are no longer visible.
-    func next(until deadline: Instant, _ request: FilesRequest) async throws(Refusal) -> [Change] {
+    func next(until deadline: Instant, _ request: FilesRequest) async throws -> [Change] {
         let due = await self.watch.next(until: deadline)
         let request = try await request.renewed()
         let isOutdated = request.signedIn?.user.teams != self.teams
@@ -191,22 +191,20 @@ private final class ChangeView {
 
     private static func watch(
         _ places: [Place], _ request: FilesRequest
-    ) async throws(Refusal) -> DriveWatch {
+    ) async throws -> DriveWatch {
         let drives = Set(places.map(\.item.drive)).union([try request.subject.user.drive])
-        do throws(ClusterError) {
-            return try await request.drives.objects.driveWatchers.watch(
-                Array(drives), deadline: request.exchange.loop.now + Self.stepTimeout)
-        } catch { throw Refusal(of: error) }
+        return try await request.drives.objects.driveWatchers.watch(
+            Array(drives), deadline: request.exchange.loop.now + Self.stepTimeout)
     }
 
-    private static func inbox(_ request: FilesRequest) async throws(Refusal) -> Inbox? {
+    private static func inbox(_ request: FilesRequest) async throws -> Inbox? {
         let subject = try request.subject
         guard request.parameter("account") == "true", subject.scope == nil else { return nil }
         return try await request.query(InboxQuery(of: subject.user))
     }
 
     /// Returns the user's drives and the items shared with them.
-    private static func places(_ request: FilesRequest) async throws(Refusal) -> [Place] {
+    private static func places(_ request: FilesRequest) async throws -> [Place] {
         if let item = try request.subject.scope?.item { return [Place(item: item)] }
         var places = try await DriveOperations.drives(request).map {
             Place(item: DriveItem(.root, in: $0))
@@ -223,14 +221,12 @@ private final class ChangeView {
         return places
     }
 
-    private static func poll(
-        at places: [Place], _ request: FilesRequest
-    ) async throws(Refusal) -> [Change] {
+    private static func poll(at places: [Place], _ request: FilesRequest) async throws -> [Change] {
         let subject = try request.subject
         var changes: [Change] = []
         for place in places {
             let item = place.item
-            do throws(DriveError) {
+            do throws {
                 let found = try await request.drives.find(
                     ItemPath(from: item.number), in: item.drive, for: subject,
                     deadline: request.exchange.loop.now + Self.stepTimeout)
@@ -238,9 +234,8 @@ private final class ChangeView {
                     Change(
                         place: place, change: found.item.change,
                         name: found.place.isPresent ? found.item.name : nil))
-            } catch {
+            } catch DriveError.refused {
                 // The item was deleted, or access was revoked.
-                guard case .refused = error else { throw Refusal(of: error) }
             }
         }
         return changes

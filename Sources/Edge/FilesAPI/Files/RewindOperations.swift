@@ -10,9 +10,9 @@ enum RewindOperations {
     /// The memory for a plan of `RewindPlan.maxItems`, as far as one user's share allows.
     private static let planBytes = 48 << 20
 
-    static func activity(_ request: FilesRequest) async throws(Refusal) {
+    static func activity(_ request: FilesRequest) async throws {
         let (file, rewind) = (try request.file, try self.rewind(request))
-        let activity = try await request.perform(as: .editor, on: file) { () throws(DriveError) in
+        let activity = try await request.perform(as: .editor, on: file) {
             try await rewind.activity()
         }
         let bursts = activity.bursts.map { burst -> JSONValue in
@@ -25,7 +25,7 @@ enum RewindOperations {
             .ok, ["earliest": .text(ISOTime.text(activity.earliest)), "activity": .array(bursts)])
     }
 
-    static func preview(_ request: FilesRequest) async throws(Refusal) {
+    static func preview(_ request: FilesRequest) async throws {
         let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
         let start = try request.number("cursor", in: 0...Int(Int32.max), default: 0)
         let preview = try await self.preview(to: request.parameter("to"), request)
@@ -55,17 +55,15 @@ enum RewindOperations {
             ])
     }
 
-    static func start(_ request: FilesRequest) async throws(Refusal) {
+    static func start(_ request: FilesRequest) async throws {
         let time = try await request.document().text("to")
         let preview = try await self.preview(to: time, request)
         let (jobs, drive) = (try JobOperations.jobs(request), try request.file.drive)
-        let job = try await mappingErrors { () throws(DriveError) in
-            try await jobs.start(preview, in: drive)
-        }
+        let job = try await jobs.start(preview, in: drive)
         await JobOperations.respond(started: job, request)
     }
 
-    private static func rewind(_ request: FilesRequest) throws(Refusal) -> FolderRewind {
+    private static func rewind(_ request: FilesRequest) throws -> FolderRewind {
         let file = try request.file
         return FolderRewind(
             DriveItem(file.path.start, in: file.drive), request.drives, for: try request.subject)
@@ -73,14 +71,14 @@ enum RewindOperations {
 
     private static func preview(
         to text: String?, _ request: FilesRequest
-    ) async throws(Refusal) -> FolderRewind.Preview {
+    ) async throws -> FolderRewind.Preview {
         guard let nanoseconds = text.flatMap({ ISOTime.nanoseconds(of: $0) }) else {
-            throw .invalid("to", "to must be a time such as 2026-11-20T09:00:00Z")
+            throw Refusal.invalid("to", "to must be a time such as 2026-11-20T09:00:00Z")
         }
         let (file, rewind) = (try request.file, try self.rewind(request))
         try await request.memory.reserve(
             forDocumentOf: 0, bufferBytes: self.planBytes, by: try request.user)
-        return try await request.perform(as: .editor, on: file) { () throws(DriveError) in
+        return try await request.perform(as: .editor, on: file) {
             try await rewind.preview(to: Timestamp(milliseconds: nanoseconds / 1_000_000))
         }
     }

@@ -8,7 +8,7 @@ import Wire
 
 /// Finds files and folders by name, type and date. Recent files and photos are searches too.
 enum SearchOperations {
-    static func search(_ request: FilesRequest) async throws(Refusal) {
+    static func search(_ request: FilesRequest) async throws {
         let terms = try self.terms(of: request)
         var search = DriveSearch(terms, for: try request.subject, request.drives)
         search.after = try self.position(of: request)
@@ -16,11 +16,8 @@ enum SearchOperations {
         let page: DriveSearch.Page
         if let id = request.parameter("folder") {
             let folder = try FileReference(id: id, field: "folder")
-            page = try await mappingErrors { () throws(DriveError) in
-                try await search.page(
-                    below: DriveItem(folder.path.start, in: folder.drive),
-                    deadline: request.deadline)
-            }
+            page = try await search.page(
+                below: DriveItem(folder.path.start, in: folder.drive), deadline: request.deadline)
         } else {
             page = await search.page(deadline: request.deadline)
         }
@@ -45,10 +42,10 @@ enum SearchOperations {
         return .object(members + [Member("taken_at", .text(ISOTime.text(result.position.date)))])
     }
 
-    private static func terms(of request: FilesRequest) throws(Refusal) -> SearchTerms {
+    private static func terms(of request: FilesRequest) throws -> SearchTerms {
         var terms = SearchTerms(request.parameter("q") ?? "")
         guard terms.text.utf8.count <= SearchTerms.maxTextBytes else {
-            throw .invalid("q", "q must be at most \(SearchTerms.maxTextBytes) bytes long")
+            throw Refusal.invalid("q", "q must be at most \(SearchTerms.maxTextBytes) bytes long")
         }
         var types: Set<ItemType> = []
         for name in request.parameter("type")?.splitBytes(separator: ",") ?? [] {
@@ -57,7 +54,7 @@ enum SearchOperations {
             }
             guard !named.isEmpty else {
                 let all = ItemType.allCases.map { "\($0)" }.joined(separator: ", ")
-                throw .invalid("type", "type must be a list of file, \(all)")
+                throw Refusal.invalid("type", "type must be a list of file, \(all)")
             }
             types.formUnion(named)
         }
@@ -66,25 +63,24 @@ enum SearchOperations {
         terms.until = try self.time("before", of: request)
         let name = request.parameter("order") ?? "relevance"
         guard let order = SearchTerms.Order.allCases.first(where: { name == "\($0)" }) else {
-            throw .invalid("order", "order must be relevance, modified, updated or taken")
+            throw Refusal.invalid("order", "order must be relevance, modified, updated or taken")
         }
         terms.order = order
         return terms
     }
 
-    private static func time(_ name: String, of request: FilesRequest) throws(Refusal) -> Timestamp?
-    {
+    private static func time(_ name: String, of request: FilesRequest) throws -> Timestamp? {
         guard let text = request.parameter(name) else { return nil }
         guard let nanoseconds = ISOTime.nanoseconds(of: text) else {
-            throw .invalid(name, "\(name) must be a time such as 2026-12-24T18:00:00Z")
+            throw Refusal.invalid(name, "\(name) must be a time such as 2026-12-24T18:00:00Z")
         }
         return Timestamp(milliseconds: nanoseconds / 1_000_000)
     }
 
-    private static func position(of request: FilesRequest) throws(Refusal) -> SearchPosition? {
+    private static func position(of request: FilesRequest) throws -> SearchPosition? {
         guard let text = request.parameter("cursor") else { return nil }
         do throws(FormatError) {
             return try SearchPosition(decoding: Base64.decodeForURL(text) ?? [])
-        } catch { throw .invalidCursor() }
+        } catch { throw Refusal.invalidCursor() }
     }
 }

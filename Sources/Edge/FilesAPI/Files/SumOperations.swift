@@ -13,7 +13,7 @@ enum SumOperations {
     /// The maximum number of block hashes in a page, which covers 16 GiB.
     private static let pageBlocks = 4_096
 
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let (file, subject) = (try request.file, try request.subject)
         let version = try request.parameter("version_id").map(VersionOperations.id)
         let offset = try self.blocks("offset", in: 0...Int.max / Self.blockBytes / 2, request)
@@ -27,19 +27,15 @@ enum SumOperations {
         request.drives.reads.note(found.item, in: file.drive, by: subject, on: loop)
         request.drives.requireReadPermission(
             to: DriveItem(found.item.number, in: file.drive), for: subject)
-        let reader = try await mappingErrors { () throws(AccessError) in
-            try await request.drives.objects.read(
-                object, in: file.drive, on: loop, deadline: request.deadline)
-        }
+        let reader = try await request.drives.objects.read(
+            object, in: file.drive, on: loop, deadline: request.deadline)
         guard let pieceBytes else {
             return try await self.respond(hashesOf: reader, from: offset, request)
         }
         let range = UInt64(offset * Self.blockBytes)..<UInt64((offset + length) * Self.blockBytes)
         var sums = ByteWriter()
-        try await mappingErrors { () throws(AccessError) in
-            try await FileBlocks(reader).hashPieces(of: range, pieceBytes: pieceBytes) {
-                PieceSum(crc32c: $0.crc32c, sha256: $0.sha256).encode(into: &sums)
-            }
+        try await FileBlocks(reader).hashPieces(of: range, pieceBytes: pieceBytes) {
+            PieceSum(crc32c: $0.crc32c, sha256: $0.sha256).encode(into: &sums)
         }
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "no-store")
@@ -49,11 +45,9 @@ enum SumOperations {
 
     private static func respond(
         hashesOf reader: ObjectReader, from first: Int, _ request: FilesRequest
-    ) async throws(Refusal) {
+    ) async throws {
         let blocks = FileBlocks(reader)
-        let hashes = try await mappingErrors { () throws(AccessError) in
-            try await blocks.hashes(from: first, limit: Self.pageBlocks)
-        }
+        let hashes = try await blocks.hashes(from: first, limit: Self.pageBlocks)
         let next = first + hashes.count / 32
         let members = [
             Member("version_id", .text("\(reader.head.version)")),
@@ -66,20 +60,20 @@ enum SumOperations {
     /// Reads a parameter in bytes as a number of blocks. It defaults to the lowest in `range`.
     private static func blocks(
         _ name: String, in range: ClosedRange<Int>, _ request: FilesRequest
-    ) throws(Refusal) -> Int {
+    ) throws -> Int {
         let bounds = range.lowerBound * Self.blockBytes...range.upperBound * Self.blockBytes
         let bytes = try request.number(name, in: bounds, default: bounds.lowerBound)
         guard bytes.isMultiple(of: Self.blockBytes) else {
-            throw .invalid(name, "\(name) must be a multiple of 4 MiB")
+            throw Refusal.invalid(name, "\(name) must be a multiple of 4 MiB")
         }
         return bytes / Self.blockBytes
     }
 
-    private static func pieceBytes(_ request: FilesRequest) throws(Refusal) -> Int? {
+    private static func pieceBytes(_ request: FilesRequest) throws -> Int? {
         guard request.parameter("piece_size") != nil else { return nil }
         let bytes = try request.number("piece_size", in: PieceSum.pieceSizes, default: 0)
         guard bytes.nonzeroBitCount == 1 else {
-            throw .invalid("piece_size", "piece_size must be a power of two")
+            throw Refusal.invalid("piece_size", "piece_size must be a power of two")
         }
         return bytes
     }

@@ -6,31 +6,29 @@ import Primitives
 
 /// Serves thumbnails of images, PDFs and videos.
 enum ThumbnailOperations {
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let version = try request.parameter("version_id").map(VersionOperations.id)
-        let size = try request.parameter("size").map { (name) throws(Refusal) in
+        let size = try request.parameter("size").map { name in
             try self.size(named: name, field: "size")
         }
         try await self.send(try request.file, size ?? .small, version: version, request)
     }
 
-    static func size(named name: String, field: String) throws(Refusal) -> ThumbnailSize {
+    static func size(named name: String, field: String) throws -> ThumbnailSize {
         guard let size = ThumbnailSize(name: name) else {
-            throw .invalid(field, "\(field) must be small, medium or large")
+            throw Refusal.invalid(field, "\(field) must be small, medium or large")
         }
         return size
     }
 
     static func send(
         _ file: FileReference, _ size: ThumbnailSize, version: VersionID?, _ request: FilesRequest
-    ) async throws(Refusal) {
+    ) async throws {
         let subject = try request.subject
         let exchange = request.exchange
-        let thumbnail = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.thumbnail(
-                of: file.path, size: size, version: version, in: file.drive, for: subject,
-                on: exchange.loop, deadline: exchange.deadline)
-        }
+        let thumbnail = try await request.drives.thumbnail(
+            of: file.path, size: size, version: version, in: file.drive, for: subject,
+            on: exchange.loop, deadline: exchange.deadline)
         guard let thumbnail else {
             throw Refusal(
                 .notFound, code: "no-thumbnail", "No thumbnail is available for this file")

@@ -7,7 +7,7 @@ import Primitives
 
 /// The trash, where deleted items can be restored for 30 days.
 enum TrashOperations {
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let subject = try request.subject
         let drive = try DriveOperations.drive(request)
         var after: TrashPosition?
@@ -15,15 +15,12 @@ enum TrashOperations {
         let query = TrashQuery(
             of: drive, for: subject, after: after,
             limit: try request.number("limit", in: 1...CatalogLimits.listPage, default: 100))
-        let page = try await mappingErrors { () throws(DriveError) in
-            do throws(DriveError) {
-                return try await request.drives.query(query, deadline: request.deadline)
-            } catch {
-                // A missing drive must look like one that the user can't see, whose trash appears
-                // empty.
-                guard error == .refused(.noSuchDrive) else { throw error }
-                return TrashPage()
-            }
+        var page = TrashPage()
+        do throws {
+            page = try await request.query(query)
+        } catch DriveError.refused(.noSuchDrive) {
+            // A missing drive must look like one that the user can't see, whose trash appears
+            // empty.
         }
         await request.respond(
             .ok,
@@ -46,7 +43,7 @@ enum TrashOperations {
 
     /// Restores an item to its former folder, or to the nearest remaining ancestor. The body may
     /// give a new name.
-    static func restore(_ request: FilesRequest) async throws(Refusal) {
+    static func restore(_ request: FilesRequest) async throws {
         let file = try request.file
         let found = try await request.find(file)
         guard !found.place.isPresent else {
@@ -57,7 +54,7 @@ enum TrashOperations {
             let text = try await request.document().text("name")
         {
             guard let other = ItemName(text) else {
-                throw .invalid("name", ItemName.error(in: text))
+                throw Refusal.invalid("name", ItemName.error(in: text))
             }
             name = other
         }
@@ -66,17 +63,16 @@ enum TrashOperations {
         await FileOperations.respond(.ok, restored, in: file.drive, request)
     }
 
-    static func empty(_ request: FilesRequest) async throws(Refusal) {
+    static func empty(_ request: FilesRequest) async throws {
         let drive = try DriveOperations.drive(request)
         let subject = try request.subject
         try await request.perform(as: .manager, on: FileReference(drive, ItemPath())) {
-            () throws(DriveError) in
             try await request.drives.emptyTrash(of: drive, by: subject, deadline: request.deadline)
         }
         await request.respond(.noContent)
     }
 
-    static func purge(_ request: FilesRequest) async throws(Refusal) {
+    static func purge(_ request: FilesRequest) async throws {
         let file = try request.file
         try await request.drive(file.drive, requiring: .manager, on: file).purge(file.path.start)
         await request.respond(.noContent)
@@ -88,10 +84,10 @@ private enum TrashCursor {
         "\(place.deleted.milliseconds)-\(place.item)"
     }
 
-    static func read(_ text: String) throws(Refusal) -> TrashPosition {
+    static func read(_ text: String) throws -> TrashPosition {
         let words = text.split(separator: "-")
         guard words.count == 2, let time = Int64(words[0]), let item = ItemNumber(text: words[1])
-        else { throw .invalidCursor() }
+        else { throw Refusal.invalidCursor() }
         return TrashPosition(deleted: Timestamp(milliseconds: time), item: item)
     }
 }

@@ -10,7 +10,7 @@ import Wire
 
 /// Lists everything below a folder, or computes its digest.
 enum TreeOperations {
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let folder = try request.file
         let query = TreeQuery(
             below: folder.path, in: folder.drive, for: try request.subject,
@@ -65,7 +65,7 @@ private enum TreeCursor {
     }
 
     /// Decodes a request's `cursor`. Returns no positions if it has none.
-    static func positions(of request: FilesRequest) throws(Refusal) -> [TreePosition] {
+    static func positions(of request: FilesRequest) throws -> [TreePosition] {
         guard let text = request.parameter("cursor") else { return [] }
         var reader = ByteReader(Base64.decodeForURL(text) ?? [])
         do throws(FormatError) {
@@ -75,6 +75,6 @@ private enum TreeCursor {
             ) { (reader) throws(FormatError) in try TreePosition(from: &reader) }
             try reader.finish()
             return positions
-        } catch { throw .invalidCursor() }
+        } catch { throw Refusal.invalidCursor() }
     }
 }

@@ -16,28 +16,28 @@ enum UploadOperations {
 
     // MARK: Starting
 
-    static func create(_ request: FilesRequest) async throws(Refusal) {
+    static func create(_ request: FilesRequest) async throws {
         let wanted = try UploadRequest(
             try await request.document(limitBytes: Self.documentLimitBytes), request)
         let (target, subject) = (wanted.target, try request.subject)
         try await request.checkLife(wanted.life, of: target.drive)
         let (uploads, loop) = (FileUploads(request.drives), request.exchange.loop)
-        var upload = try await request.perform(as: .editor, on: target) { () throws(DriveError) in
+        var upload = try await request.perform(as: .editor, on: target) {
             try await uploads.open(
                 wanted.plan, to: target.path, in: target.drive, by: subject,
                 createsParents: wanted.createsParents, base: wanted.base,
                 deadline: request.deadline)
         }
         let name = UploadName(bucket: target.drive, id: upload.id)
-        let file = try await mappingErrors { () throws(DriveError) -> LocatedItem? in
-            if !upload.isComplete, let blocks = wanted.blockHashes,
-                let base = try await UploadBase(
-                    of: upload, name, for: subject, request.drives, on: loop)
-            {
-                upload = try await base.keepBlocks(blocks)
-            }
-            guard upload.isComplete, wanted.plan.details.contentHash != nil else { return nil }
-            return try await uploads.complete(
+        if !upload.isComplete, let blocks = wanted.blockHashes,
+            let base = try await UploadBase(
+                of: upload, name, for: subject, request.drives, on: loop)
+        {
+            upload = try await base.keepBlocks(blocks)
+        }
+        var file: LocatedItem?
+        if upload.isComplete, wanted.plan.details.contentHash != nil {
+            file = try await uploads.complete(
                 upload, name, by: subject, on: loop, deadline: request.drives.objects.callDeadline)
         }
         if file != nil { upload = try await self.upload(name, request) }
@@ -52,26 +52,24 @@ enum UploadOperations {
     /// Returns the file size that a client declares in `size`.
     ///
     /// - Parameter field: The member's name in error messages.
-    static func size(_ document: JSONBody, field: String) throws(Refusal) -> UInt64 {
+    static func size(_ document: JSONBody, field: String) throws -> UInt64 {
         guard let size = try document.number("size") else {
-            throw .invalid(field, "\(field) is missing")
+            throw Refusal.invalid(field, "\(field) is missing")
         }
         guard size <= FileUploads.maxBytes else {
-            throw .invalid(field, "A file can have at most \(FileUploads.maxBytes) bytes")
+            throw Refusal.invalid(field, "A file can have at most \(FileUploads.maxBytes) bytes")
         }
         return size
     }
 
     // MARK: Continuing
 
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let subject = try request.subject
         if request.parameter("drive") != nil {
             let drive = try DriveOperations.drive(request)
-            let uploads = try await mappingErrors { () throws(DriveError) in
-                try await FileUploads(request.drives).all(
-                    in: drive, for: subject, deadline: request.deadline)
-            }
+            let uploads = try await FileUploads(request.drives).all(
+                in: drive, for: subject, deadline: request.deadline)
             let documents = uploads.map {
                 JSONValue.object(self.members(of: $0, UploadName(bucket: drive, id: $0.id)))
             }
@@ -95,17 +93,14 @@ enum UploadOperations {
     /// Returns the user's uploads that their session may resume.
     private static func uploads(
         of subject: Subject, in drive: BucketName, _ request: FilesRequest
-    ) async throws(Refusal) -> [FileUpload] {
+    ) async throws -> [FileUpload] {
         let deadline = request.deadline
-        func unlessRefused<Value>(
-            _ work: () async throws(DriveError) -> Value
-        ) async throws(Refusal) -> Value? {
-            do throws(DriveError) { return try await work() } catch {
-                guard case .refused = error else { throw Refusal(of: error) }
+        func unlessRefused<Value>(_ work: () async throws -> Value) async throws -> Value? {
+            do { return try await work() } catch DriveError.refused {
                 return nil
             }
         }
-        let known = try await unlessRefused { () async throws(DriveError) in
+        let known = try await unlessRefused {
             try await request.drives.all(
                 FileUploadsQuery(of: subject.user, in: drive), deadline: deadline
             )
@@ -116,7 +111,7 @@ enum UploadOperations {
         var uploads: [FileUpload] = []
         for upload in known ?? [] {
             // Access to the folder may have been revoked, or be outside the session's scope.
-            let found = try await unlessRefused { () async throws(DriveError) in
+            let found = try await unlessRefused {
                 try await FileUploads(request.drives).upload(
                     UploadName(bucket: drive, id: upload.id), of: subject, deadline: deadline)
             }
@@ -127,52 +122,43 @@ enum UploadOperations {
 
     /// Describes a new file that the user is uploading, or returns `nil` if there is no such
     /// upload.
-    static func file(
-        _ file: FileReference, _ request: FilesRequest
-    ) async throws(Refusal) -> JSONValue? {
+    static func file(_ file: FileReference, _ request: FilesRequest) async throws -> JSONValue? {
         let subject = try request.subject
-        return try await mappingErrors { () throws(DriveError) in
-            let uploads = try await request.drives.all(
-                FileUploadsQuery(of: subject.user, in: file.drive),
-                deadline: request.deadline)
-            guard file.path.names.isEmpty,
-                let upload = uploads.last(where: {
-                    $0.item == file.path.start && $0.isNewItem && $0.finished == nil
-                })
-            else { return nil }
-            let folder = try await request.drives.find(
-                ItemPath(from: upload.folder), in: file.drive, for: subject,
-                deadline: request.deadline
-            ).place
-            return FileDocument.make(upload, in: folder, of: file.drive)
-        }
+        let uploads = try await request.drives.all(
+            FileUploadsQuery(of: subject.user, in: file.drive), deadline: request.deadline)
+        guard file.path.names.isEmpty,
+            let upload = uploads.last(where: {
+                $0.item == file.path.start && $0.isNewItem && $0.finished == nil
+            })
+        else { return nil }
+        let folder = try await request.drives.find(
+            ItemPath(from: upload.folder), in: file.drive, for: subject, deadline: request.deadline
+        ).place
+        return FileDocument.make(upload, in: folder, of: file.drive)
     }
 
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let name = try self.name(request)
         let upload = try await self.upload(name, request)
         let chunks = try await self.chunkList(of: upload, name, hashes: nil, request)
         await request.respond(.ok, .object(self.progress(of: upload, name, file: nil) + [chunks]))
     }
 
-    static func cancel(_ request: FilesRequest) async throws(Refusal) {
+    static func cancel(_ request: FilesRequest) async throws {
         let (name, subject) = (try self.name(request), try request.subject)
-        try await mappingErrors { () throws(DriveError) in
-            try await FileUploads(request.drives).cancel(
-                name, by: subject, deadline: request.deadline)
-        }
+        try await FileUploads(request.drives).cancel(name, by: subject, deadline: request.deadline)
         await request.respond(.noContent)
     }
 
-    static func putChunk(_ request: FilesRequest) async throws(Refusal) {
+    static func putChunk(_ request: FilesRequest) async throws {
         let (name, subject) = (try self.name(request), try request.subject)
         guard let number = Int(request.captures[1]).flatMap({ PartNumber($0) }) else {
-            throw .invalid("chunk", "The chunk number must be from 1 to 10,000")
+            throw Refusal.invalid("chunk", "The chunk number must be from 1 to 10,000")
         }
         _ = try request.precondition()
         let upload = try await self.upload(name, request)
         guard let size = upload.plan.size(of: number) else {
-            throw .invalid("chunk", "The upload has no chunk \(number)")
+            throw Refusal.invalid("chunk", "The upload has no chunk \(number)")
         }
         let head = request.exchange.head
         let isPatch = head.headers.text("content-type") == Patch.mediaType
@@ -180,13 +166,14 @@ enum UploadOperations {
         var stated = isPatch ? DeclaredBody() : try PutOptions(head).stated
         if let hash = request.parameter("sha256") {
             guard let bytes = Hex.decode(hash), bytes.count == 32 else {
-                throw .invalid("sha256", "sha256 must be a SHA-256 in hexadecimal")
+                throw Refusal.invalid("sha256", "sha256 must be a SHA-256 in hexadecimal")
             }
             stated.sha256 = bytes
         }
         if let signed = request.signedURL?.policy.bodySHA256 { stated.sha256 = signed }
         if let sent = stated.sizeBytes, sent != size {
-            throw .invalid("chunk", "Chunk \(number) must be \(size) bytes long, but is \(sent)")
+            throw Refusal.invalid(
+                "chunk", "Chunk \(number) must be \(size) bytes long, but is \(sent)")
         }
         let body = ExchangeBody(request.exchange, limitBytes: stated.sizeBytes ?? .max)
         var patched: PatchedBody?
@@ -195,12 +182,12 @@ enum UploadOperations {
             patched = PatchedBody(body, of: request.exchange, base: base, outputBytes: size)
         }
         let stored: (etag: ObjectETag, file: LocatedItem?)?
-        do throws(DriveError) {
+        do {
             stored = try await FileUploads(request.drives).store(
                 number, of: upload, name, patched ?? body, stated: stated, by: subject,
                 on: request.exchange.loop, deadline: request.deadline)
         } catch {
-            throw body.refusal ?? patched?.refusal ?? Refusal(of: error)
+            throw body.refusal ?? patched?.refusal ?? error
         }
         guard let stored else {
             throw Refusal(
@@ -219,14 +206,12 @@ enum UploadOperations {
     /// Opens the file that a patch copies from.
     private static func base(
         of upload: FileUpload, _ name: UploadName, _ request: FilesRequest
-    ) async throws(Refusal) -> ObjectReader {
+    ) async throws -> ObjectReader {
         // With patches and `sha256`, whoever has the URL could guess the base byte by byte.
-        guard request.signedURL == nil else { throw .notSignedIn }
+        guard request.signedURL == nil else { throw Refusal.notSignedIn }
         let subject = try request.subject
-        let base = try await mappingErrors { () throws(DriveError) in
-            try await UploadBase(
-                of: upload, name, for: subject, request.drives, on: request.exchange.loop)
-        }
+        let base = try await UploadBase(
+            of: upload, name, for: subject, request.drives, on: request.exchange.loop)
         guard let base, let item = upload.base?.item else {
             throw Refusal(
                 .conflict, code: "base-gone",
@@ -238,7 +223,7 @@ enum UploadOperations {
 
     /// Completes an upload whose chunks have all arrived. This is needed only if its folder was
     /// deleted, or the file that it replaces has changed.
-    static func complete(_ request: FilesRequest) async throws(Refusal) {
+    static func complete(_ request: FilesRequest) async throws {
         let (name, subject) = (try self.name(request), try request.subject)
         let upload = try await self.upload(name, request)
         guard upload.isComplete else {
@@ -253,17 +238,15 @@ enum UploadOperations {
             if document.has("path") || document.has("parent_id") {
                 let target = try FileReference(target: document, defaultName: upload.name)
                 guard target.drive == name.bucket else {
-                    throw .invalid("path", "The upload belongs to the drive \(name.bucket)")
+                    throw Refusal.invalid("path", "The upload belongs to the drive \(name.bucket)")
                 }
                 path = target.path
             }
         }
         let place = path
-        let file = try await mappingErrors { () throws(DriveError) in
-            try await FileUploads(request.drives).complete(
-                upload, name, to: place, by: subject, on: request.exchange.loop,
-                deadline: request.deadline)
-        }
+        let file = try await FileUploads(request.drives).complete(
+            upload, name, to: place, by: subject, on: request.exchange.loop,
+            deadline: request.deadline)
         await FileOperations.respond(.ok, file, in: name.bucket, request)
     }
 
@@ -271,7 +254,7 @@ enum UploadOperations {
 
     static func id(_ name: UploadName) -> String { "\(name.bucket):\(name.id)" }
 
-    private static func name(_ request: FilesRequest) throws(Refusal) -> UploadName {
+    private static func name(_ request: FilesRequest) throws -> UploadName {
         let words = request.captures[0].split(separator: ":", omittingEmptySubsequences: false)
         guard words.count == 2, let drive = BucketName(String(words[0])),
             let number = UInt128(words[1], radix: 16)
@@ -281,12 +264,10 @@ enum UploadOperations {
 
     private static func upload(
         _ name: UploadName, _ request: FilesRequest
-    ) async throws(Refusal) -> FileUpload {
+    ) async throws -> FileUpload {
         let subject = try request.subject
-        return try await mappingErrors { () throws(DriveError) in
-            try await FileUploads(request.drives).upload(
-                name, of: subject, deadline: request.deadline)
-        }
+        return try await FileUploads(request.drives).upload(
+            name, of: subject, deadline: request.deadline)
     }
 
     // MARK: Documents
@@ -338,13 +319,12 @@ enum UploadOperations {
     /// one.
     private static func chunkList(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
-    ) async throws(Refusal) -> Member {
+    ) async throws -> Member {
         var stored: [Int: [UInt8]] = [:]
         if upload.received.count > 0 {
-            stored = try await mappingErrors { () throws(DriveError) in
+            stored =
                 try await FileUploads(request.drives).hashes(
                     of: name, deadline: request.deadline) ?? [:]
-            }
         }
         var chunks: [JSONValue] = []
         for chunk in try await self.chunks(of: upload, name, hashes: hashes, request) {
@@ -368,7 +348,7 @@ enum UploadOperations {
 
     static func chunks(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
-    ) async throws(Refusal) -> [Chunk] {
+    ) async throws -> [Chunk] {
         let numbers = (1...upload.plan.chunkCount).compactMap { PartNumber($0) }
         let missing = numbers.filter { upload.finished == nil && !upload.received.contains($0) }
         let targets = missing.map { number in

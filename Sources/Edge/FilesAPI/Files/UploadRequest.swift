@@ -19,7 +19,7 @@ struct UploadRequest {
     let includesURLs: Bool
 
     /// - Throws: 400 if a member is invalid.
-    init(_ document: JSONBody, _ request: FilesRequest) throws(Refusal) {
+    init(_ document: JSONBody, _ request: FilesRequest) throws {
         if let id = try document.text("file_id") {
             self.target = try FileReference(id: id, field: "file_id")
         } else {
@@ -41,38 +41,37 @@ struct UploadRequest {
         self.includesURLs = try document.choice("signed_urls") ?? true
     }
 
-    private static func chunkHashes(in document: JSONBody) throws(Refusal) -> [[UInt8]]? {
+    private static func chunkHashes(in document: JSONBody) throws -> [[UInt8]]? {
         let limit = Int(CatalogLimits.partsPerUpload)
         guard let values = try document.list("chunks", limit: limit) else { return nil }
         var hashes: [[UInt8]] = []
         for value in values {
             guard let hash = value.text.flatMap({ Hex.decode($0) }), hash.count == 32 else {
-                throw .invalid("chunks", "chunks must be the SHA-256 of each chunk, in hexadecimal")
+                throw Refusal.invalid(
+                    "chunks", "chunks must be the SHA-256 of each chunk, in hexadecimal")
             }
             hashes.append(hash)
         }
         return hashes
     }
 
-    private static func plan(
-        _ document: JSONBody, chunkCount: Int?
-    ) throws(Refusal) -> FileUpload.Plan {
+    private static func plan(_ document: JSONBody, chunkCount: Int?) throws -> FileUpload.Plan {
         let size = try UploadOperations.size(document, field: "size")
         let chunkBytes =
             try document.number("chunk_size") ?? FileUploads.chunkBytes(for: size)
         guard (1...FileUploads.maxBytes).contains(chunkBytes),
             chunkBytes.isMultiple(of: CatalogLimits.blockBytes)
         else {
-            throw .invalid(
+            throw Refusal.invalid(
                 "chunk_size",
                 "chunk_size must be a multiple of 4 MiB, at most \(FileUploads.maxBytes)")
         }
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: chunkBytes)
         guard plan.chunkCount <= Int(CatalogLimits.partsPerUpload) else {
-            throw .invalid("chunk_size", "chunk_size must result in at most 10,000 chunks")
+            throw Refusal.invalid("chunk_size", "chunk_size must result in at most 10,000 chunks")
         }
         guard chunkCount ?? plan.chunkCount == plan.chunkCount else {
-            throw .invalid("chunks", "A file of this size has \(plan.chunkCount) chunks")
+            throw Refusal.invalid("chunks", "A file of this size has \(plan.chunkCount) chunks")
         }
         plan.attributes.contentType = try document.mediaType("mime_type")
         plan.details.isExecutable = try document.flag("executable")
@@ -83,35 +82,33 @@ struct UploadRequest {
 
     private static func precondition(
         _ document: JSONBody, _ request: FilesRequest
-    ) throws(Refusal) -> ItemPrecondition {
+    ) throws -> ItemPrecondition {
         var conditions = [try request.precondition()].filter { $0 != .none }
         if try document.flag("if_absent") { conditions.append(.absent) }
         if let version = try document.text("if_version") {
             conditions.append(.version(try VersionOperations.id(version)))
         }
         guard conditions.count <= 1 else {
-            throw .invalid("if_version", "An upload can have only one precondition")
+            throw Refusal.invalid("if_version", "An upload can have only one precondition")
         }
         return conditions.first ?? .none
     }
 
-    private static func contentHash(in document: JSONBody) throws(Refusal) -> [UInt8]? {
+    private static func contentHash(in document: JSONBody) throws -> [UInt8]? {
         guard let text = try document.text("content_hash") else { return nil }
         guard let hash = Hex.decode(text), hash.count == 32 else {
-            throw .invalid("content_hash", "content_hash must be a SHA-256 in hexadecimal")
+            throw Refusal.invalid("content_hash", "content_hash must be a SHA-256 in hexadecimal")
         }
         return hash
     }
 
-    private static func blockHashes(
-        in document: JSONBody, sizeBytes: UInt64
-    ) throws(Refusal) -> [[UInt8]]? {
+    private static func blockHashes(in document: JSONBody, sizeBytes: UInt64) throws -> [[UInt8]]? {
         guard let text = try document.text("blocks", limitBytes: .max) else { return nil }
         let count = Int((sizeBytes + CatalogLimits.blockBytes - 1) / CatalogLimits.blockBytes)
         guard count <= FileBlocks.maxBlocks, let bytes = Base64.decode(text),
             bytes.count == 32 * count
         else {
-            throw .invalid(
+            throw Refusal.invalid(
                 "blocks",
                 "blocks must be all block hashes in Base64, at most \(FileBlocks.maxBlocks)"
             )
@@ -119,13 +116,11 @@ struct UploadRequest {
         return stride(from: 0, to: bytes.count, by: 32).map { Array(bytes[$0..<$0 + 32]) }
     }
 
-    private static func base(
-        in document: JSONBody, drive: BucketName
-    ) throws(Refusal) -> FileUpload.Base? {
+    private static func base(in document: JSONBody, drive: BucketName) throws -> FileUpload.Base? {
         guard let base = try document.document("base") else { return nil }
         let file = try FileReference(id: try base.requiredText("file_id"), field: "base")
         guard file.drive == drive else {
-            throw .invalid("base", "The base must be in the same drive as the upload")
+            throw Refusal.invalid("base", "The base must be in the same drive as the upload")
         }
         let version = try VersionOperations.id(try base.requiredText("version_id"))
         return FileUpload.Base(file.path.start, version: version)

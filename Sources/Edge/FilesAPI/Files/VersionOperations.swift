@@ -7,12 +7,10 @@ import Primitives
 
 /// Old versions of files, which are kept for 30 days.
 enum VersionOperations {
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let file = try request.file
         let query = FileVersionsQuery(of: file.path, in: file.drive, for: try request.subject)
-        let versions = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.all(query, deadline: request.deadline)
-        }
+        let versions = try await request.drives.all(query, deadline: request.deadline)
         await request.respond(
             .ok, .object([Member("versions", .array(versions.map(Self.describe)))]))
     }
@@ -32,19 +30,19 @@ enum VersionOperations {
         return .object(sender.map { members + [$0] } ?? members)
     }
 
-    static func id(_ text: String) throws(Refusal) -> VersionID {
+    static func id(_ text: String) throws -> VersionID {
         guard let version = UInt128(text, radix: 16) else {
-            throw .invalid("version_id", "version_id is not a valid version ID")
+            throw Refusal.invalid("version_id", "version_id is not a valid version ID")
         }
         return VersionID(rawValue: version)
     }
 
     /// Permanently deletes the version that the path names, or all old versions of the file.
-    static func delete(_ request: FilesRequest) async throws(Refusal) {
+    static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
         let version = request.captures.count > 1 ? try self.id(request.captures[1]) : nil
         let subject = try request.subject
-        try await request.perform(as: .manager, on: file) { () throws(DriveError) in
+        try await request.perform(as: .manager, on: file) {
             try await request.drives.deleteVersions(
                 version, of: file.path, in: file.drive, by: subject,
                 deadline: request.deadline)
@@ -53,7 +51,7 @@ enum VersionOperations {
     }
 
     /// Makes an old version current again. The replaced content is kept as a version.
-    static func restore(_ request: FilesRequest) async throws(Refusal) {
+    static func restore(_ request: FilesRequest) async throws {
         let file = try request.file
         let version = try self.id(request.captures[1])
         let drive = try request.drive(file.drive, requiring: .editor, on: file)

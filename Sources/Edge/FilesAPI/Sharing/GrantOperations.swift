@@ -8,13 +8,11 @@ import Primitives
 
 /// Lists, grants and revokes roles on files and folders.
 enum GrantOperations {
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let file = try request.file
         try await self.checkManager(of: file, request)
         let query = GrantsQuery(on: file.path, in: file.drive, for: try request.subject)
-        let grants = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.all(query, deadline: request.deadline)
-        }
+        let grants = try await request.drives.all(query, deadline: request.deadline)
         let names = await request.accounts.displayNames(
             of: Set(grants.map(\.recipient)), deadline: request.deadline)
         let documents = grants.map { grant in
@@ -24,11 +22,9 @@ enum GrantOperations {
     }
 
     /// Throws 403 if the user can see the item but isn't its manager.
-    static func checkManager(
-        of file: FileReference, _ request: FilesRequest
-    ) async throws(Refusal) {
+    static func checkManager(of file: FileReference, _ request: FilesRequest) async throws {
         let found = try await request.find(file)
-        guard found.role == .manager else { throw .needs(.manager, has: found.role) }
+        guard found.role == .manager else { throw Refusal.needs(.manager, has: found.role) }
     }
 
     /// - Parameter displayName: The recipient's display name, or `nil` if it wasn't looked up.
@@ -48,24 +44,22 @@ enum GrantOperations {
     }
 
     /// Grants a role, or changes an existing one.
-    static func set(_ request: FilesRequest) async throws(Refusal) {
+    static func set(_ request: FilesRequest) async throws {
         let file = try request.file
         let document = try await request.document()
         try document.allow(only: ["username", "role", "expires_at"])
         let recipient = try await DirectoryOperations.recipient(in: document, request)
         guard let role = try document.role("role") else {
-            throw .invalid("role", "role is missing")
+            throw Refusal.invalid("role", "role is missing")
         }
         let expires = try document.time("expires_at").map {
             Timestamp(milliseconds: $0 / 1_000_000)
         }
         if let expires, expires <= request.drives.clusterTime {
-            throw .invalid("expires_at", "The expiration date must be in the future")
+            throw Refusal.invalid("expires_at", "The expiration date must be in the future")
         }
         let deadline = request.deadline
-        let exists = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.isKnown(recipient, deadline: deadline)
-        }
+        let exists = try await request.accounts.isKnown(recipient, deadline: deadline)
         guard exists else { throw Refusal(of: AccountError.noSuchUser(recipient)) }
         let place = try await request.drive(file.drive, requiring: .manager, on: file)
             .setRole(
@@ -75,7 +69,7 @@ enum GrantOperations {
     }
 
     /// Revokes a grant. Users may revoke their own.
-    static func delete(_ request: FilesRequest) async throws(Refusal) {
+    static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
         guard let recipient = UserName(request.captures[1]) else {
             throw Refusal(.notFound, code: "no-such-user", "Invalid username")

@@ -7,7 +7,7 @@ import Primitives
 
 /// Lists a user's notifications, and marks them as read.
 enum InboxOperations {
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let inbox = try await request.query(InboxQuery(of: try request.subject.user))
         var states: [DriveItem: ShareState] = [:]
         if inbox.entries.contains(where: { $0.notification.kind == .shared }) {
@@ -61,17 +61,15 @@ enum InboxOperations {
         ])
     }
 
-    static func markRead(_ request: FilesRequest) async throws(Refusal) {
+    static func markRead(_ request: FilesRequest) async throws {
         let values = try await request.document().list("ids", limit: Inbox.maxEntries)
         let ids = (values ?? []).compactMap { $0.text.flatMap { UInt128($0) } }
         guard ids.count == values?.count else {
-            throw .invalid("ids", "ids must be a list of notification IDs")
+            throw Refusal.invalid("ids", "ids must be a list of notification IDs")
         }
         let mark = MarkNotificationsRead(
             ids.map { VersionID(rawValue: $0) }, of: try request.subject.user)
-        _ = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.submit(mark, deadline: request.deadline)
-        }
+        _ = try await request.drives.submit(mark, deadline: request.deadline)
         await request.respond(.noContent)
     }
 }

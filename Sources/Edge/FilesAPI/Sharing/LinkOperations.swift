@@ -12,14 +12,12 @@ enum LinkOperations {
         "label", "title", "password", "lifetime_seconds", "role", "max_downloads",
     ]
 
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let file = try request.file
         try await GrantOperations.checkManager(of: file, request)
         let subject = try request.subject
-        let links = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.links(
-                to: file.path, in: file.drive, for: subject, deadline: request.deadline)
-        }
+        let links = try await request.drives.links(
+            to: file.path, in: file.drive, for: subject, deadline: request.deadline)
         await request.respond(.ok, .object([Member("links", .array(links.map(self.describe)))]))
     }
 
@@ -27,16 +25,15 @@ enum LinkOperations {
     private static let maxNestedLinks = 100
 
     /// Lists the links that a move of the item to another drive would revoke.
-    static func listNested(_ request: FilesRequest) async throws(Refusal) {
+    static func listNested(_ request: FilesRequest) async throws {
         let file = try request.file
         let (subject, deadline) = (try request.subject, request.deadline)
         let (count, links) = try await request.perform(as: .editor, on: file) {
-            () throws(DriveError) -> (Int, [JSONValue]) in
             let drives = request.drives
             let role = try await drives.find(
                 file.path, in: file.drive, for: subject, deadline: deadline
             ).role
-            guard role >= .editor else { throw .refused(.forbidden) }
+            guard role >= .editor else { throw DriveError.refused(.forbidden) }
             let (count, links) = try await drives.nestedLinks(
                 below: DriveItem(file.path.start, in: file.drive), for: subject,
                 limit: Self.maxNestedLinks, deadline: deadline)
@@ -93,7 +90,7 @@ enum LinkOperations {
     }
 
     /// Creates a link, and responds with its URL.
-    static func create(_ request: FilesRequest) async throws(Refusal) {
+    static func create(_ request: FilesRequest) async throws {
         let file = try request.file
         let document = try await request.document()
         try document.allow(only: Self.settings)
@@ -105,24 +102,20 @@ enum LinkOperations {
         link.terms.role = try self.role(document) ?? link.terms.role
         link.terms.maxDownloads = try self.maxDownloads(document)
         let wanted = link
-        let secret = try await request.perform(as: .manager, on: file) { () throws(DriveError) in
+        let secret = try await request.perform(as: .manager, on: file) {
             try await request.drives.createLink(wanted, deadline: request.deadline)
         }
         await request.respond(.created, self.describe(secret: secret.text, request))
     }
 
     /// Responds with the URL of an existing link, which is audited.
-    static func reveal(_ request: FilesRequest) async throws(Refusal) {
+    static func reveal(_ request: FilesRequest) async throws {
         let file = try request.file
         let link = try await self.find(request, of: file).link
         let (subject, deadline) = (try request.subject, request.deadline)
-        let secrets = try await mappingErrors { () throws(DriveError) in
-            let item = try await request.drives.find(
-                file.path, in: file.drive, for: subject, deadline: deadline
-            ).item
-            return try await request.drives.revealSecrets(
-                of: [(link, item)], in: file.drive, to: subject, deadline: deadline)
-        }
+        let item = try await request.find(file).item
+        let secrets = try await request.drives.revealSecrets(
+            of: [(link, item)], in: file.drive, to: subject, deadline: deadline)
         guard let secret = secrets[link.token] else { throw Refusal(.internalError) }
         await request.respond(.ok, self.describe(secret: secret, request))
     }
@@ -136,7 +129,7 @@ enum LinkOperations {
     }
 
     /// Changes the settings that the body names, and responds with the link.
-    static func change(_ request: FilesRequest) async throws(Refusal) {
+    static func change(_ request: FilesRequest) async throws {
         let file = try request.file
         let document = try await request.document()
         try document.allow(only: Self.settings)
@@ -154,7 +147,7 @@ enum LinkOperations {
         let (wanted, newPassword) = (changes, document.has("password") ? NewSetting(password) : nil)
         let link = try await self.find(request, of: file).link
         let subject = try request.subject
-        try await request.perform(as: .manager, on: file) { () throws(DriveError) in
+        try await request.perform(as: .manager, on: file) {
             try await request.drives.change(
                 link, wanted, password: newPassword, by: subject,
                 deadline: request.deadline)
@@ -164,13 +157,11 @@ enum LinkOperations {
 
     private static func find(
         _ request: FilesRequest, of file: FileReference
-    ) async throws(Refusal) -> DriveAccess.ListedLink {
+    ) async throws -> DriveAccess.ListedLink {
         try await GrantOperations.checkManager(of: file, request)
         let subject = try request.subject
-        let links = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.links(
-                to: file.path, in: file.drive, for: subject, deadline: request.deadline)
-        }
+        let links = try await request.drives.links(
+            to: file.path, in: file.drive, for: subject, deadline: request.deadline)
         guard let link = links.first(where: { $0.link.token.id == request.captures[1] }) else {
             throw self.noSuchLink
         }
@@ -180,7 +171,7 @@ enum LinkOperations {
     private static let noSuchLink = Refusal(
         .notFound, code: "no-such-link", "There is no such link")
 
-    static func delete(_ request: FilesRequest) async throws(Refusal) {
+    static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
         let subject = try request.subject
         try await GrantOperations.checkManager(of: file, request)
@@ -189,49 +180,48 @@ enum LinkOperations {
         guard let link = links.first(where: { $0.token.id == request.captures[1] }) else {
             throw self.noSuchLink
         }
-        let isRevoked = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.revoke(link, by: subject, deadline: request.deadline)
-        }
+        let isRevoked = try await request.drives.revoke(
+            link, by: subject, deadline: request.deadline)
         guard isRevoked else { throw self.noSuchLink }
         await request.respond(.noContent)
     }
     // MARK: Link settings
 
-    private static func text(_ name: String, _ document: JSONBody) throws(Refusal) -> String? {
+    private static func text(_ name: String, _ document: JSONBody) throws -> String? {
         try document.text(name, limitBytes: CatalogLimits.userLabelBytes)
     }
 
-    private static func password(_ document: JSONBody) throws(Refusal) -> String? {
+    private static func password(_ document: JSONBody) throws -> String? {
         let password = try document.text("password", limitBytes: 1_024)
         // An empty password is ambiguous: it could admit everyone or no one.
         guard password != "" else {
-            throw .invalid(
+            throw Refusal.invalid(
                 "password", "password must not be empty. Leave it out for a link without one")
         }
         return password
     }
 
-    private static func lifetimeSeconds(_ document: JSONBody) throws(Refusal) -> UInt32? {
+    private static func lifetimeSeconds(_ document: JSONBody) throws -> UInt32? {
         guard let seconds = try document.number("lifetime_seconds") else { return nil }
         guard (1...Self.maxLifetimeSeconds).contains(seconds) else {
-            throw .invalid(
+            throw Refusal.invalid(
                 "lifetime_seconds", "lifetime_seconds must be between 1 second and 10 years")
         }
         return UInt32(seconds)
     }
 
-    private static func role(_ document: JSONBody) throws(Refusal) -> DriveRole? {
+    private static func role(_ document: JSONBody) throws -> DriveRole? {
         let role = try document.role("role")
         guard role != .manager else {
-            throw .invalid("role", "A link's role must be viewer, uploader or editor")
+            throw Refusal.invalid("role", "A link's role must be viewer, uploader or editor")
         }
         return role
     }
 
-    private static func maxDownloads(_ document: JSONBody) throws(Refusal) -> UInt32? {
+    private static func maxDownloads(_ document: JSONBody) throws -> UInt32? {
         guard let limit = try document.number("max_downloads") else { return nil }
         guard (1...UInt64(CatalogLimits.downloadsPerLink)).contains(limit) else {
-            throw .invalid(
+            throw Refusal.invalid(
                 "max_downloads",
                 "max_downloads must be from 1 to \(CatalogLimits.downloadsPerLink)")
         }

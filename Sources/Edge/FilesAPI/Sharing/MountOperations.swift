@@ -7,16 +7,15 @@ import Primitives
 
 /// Lists the shares and team drives that a user can sync, and the shares that were revoked.
 enum MountOperations {
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let subject = try request.subject
         let (drives, deadline) = (request.drives, request.deadline)
         // A cached list could still contain a share that has just been revoked.
-        let mounts = try await mappingErrors { () throws(DriveError) in
-            try await Mounts(drives).list(of: subject, bypassCache: true, deadline: deadline).items
-        }
-        let shares = try await mappingErrors { () throws(DriveError) in
-            try await drives.shares(with: subject, includesRevoked: true, deadline: deadline)
-        }
+        let mounts = try await Mounts(drives).list(
+            of: subject, bypassCache: true, deadline: deadline
+        ).items
+        let shares = try await drives.shares(
+            with: subject, includesRevoked: true, deadline: deadline)
         // An item may be shared with the user and with several of their teams.
         var listed = Set(mounts.map(\.item))
         func ids(areRevoked: Bool) -> JSONValue {

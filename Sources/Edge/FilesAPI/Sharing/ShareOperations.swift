@@ -8,14 +8,12 @@ import Primitives
 /// Lists what is shared with a user and by a user.
 enum ShareOperations {
     /// Returns the current shares with the user and their teams, including declined ones.
-    static func shares(_ request: FilesRequest) async throws(Refusal) -> [Share] {
+    static func shares(_ request: FilesRequest) async throws -> [Share] {
         let subject = try request.subject
-        return try await mappingErrors { () throws(DriveError) in
-            try await request.drives.shares(with: subject, deadline: request.deadline)
-        }
+        return try await request.drives.shares(with: subject, deadline: request.deadline)
     }
 
-    static func withMe(_ request: FilesRequest) async throws(Refusal) {
+    static func withMe(_ request: FilesRequest) async throws {
         let subject = try request.subject
         var entries: [JSONValue] = []
         let shares = try await self.shares(request)
@@ -28,15 +26,14 @@ enum ShareOperations {
         for (share, (found, isUploader)) in zip(shares, zip(places, uploaders)) {
             let notice = share.notice
             let file: JSONValue
-            do throws(DriveError) {
+            do throws {
                 let place = try found.get()
                 guard place.isPresent else { continue }
                 file = FileDocument.make(place, in: notice.item.drive)
-            } catch {
-                guard case .refused = error else { throw Refusal(of: error) }
+            } catch DriveError.refused {
                 // The item was deleted or access was just revoked, unless the user is an uploader,
                 // who sees only its name.
-                guard try await mappingErrors({ () throws(DriveError) in try isUploader.get() })
+                guard try isUploader.get()
                 else { continue }
                 file = FileDocument.make(notice)
             }
@@ -54,26 +51,25 @@ enum ShareOperations {
     }
 
     /// Accepts or declines a share.
-    static func answer(_ request: FilesRequest) async throws(Refusal) {
+    static func answer(_ request: FilesRequest) async throws {
         let file = try request.file
         let subject = try request.subject
         let state = try await request.document().text("state")
         guard state == "accepted" || state == "declined" else {
-            throw .invalid("state", "state must be accepted or declined")
+            throw Refusal.invalid("state", "state must be accepted or declined")
         }
-        do throws(DriveError) {
+        do throws {
             try await request.drives.answerShare(
                 of: DriveItem(file.path.start, in: file.drive), for: subject,
                 isDeclined: state == "declined", deadline: request.deadline)
-        } catch {
-            guard error == .refused(.noSuchItem) else { throw Refusal(of: error) }
+        } catch DriveError.refused(.noSuchItem) {
             throw Refusal(.notFound, code: "no-such-share", "This is not shared with you")
         }
         await request.respond(.noContent)
     }
 
     /// Lists the grants and links in the user's drives, except those on deleted items.
-    static func byMe(_ request: FilesRequest) async throws(Refusal) {
+    static func byMe(_ request: FilesRequest) async throws {
         let subject = try request.subject
         // Drives that were transferred to the user appear among their shares.
         let others = try await self.shares(request).map(\.notice.item).filter { $0.number == .root }
@@ -90,7 +86,7 @@ enum ShareOperations {
             } catch {
                 // Skip drives that belong to other users.
                 guard case .refused = error, drive != subject.user.drive else {
-                    throw Refusal(of: error)
+                    throw error
                 }
             }
         }

@@ -10,15 +10,15 @@ import Primitives
 /// The textbook API's multipart uploads, whose part sizes only the client knows. They are S3
 /// multipart uploads underneath.
 enum PartOperations {
-    private static func key(_ document: JSONBody) throws(Refusal) -> ObjectKey {
+    private static func key(_ document: JSONBody) throws -> ObjectKey {
         let name = try document.requiredText("fileName")
         guard let key = ObjectKey(name), ItemPath(key: key) != nil, !name.hasByteSuffix("/") else {
-            throw .invalid("fileName", "fileName must be the path of a file")
+            throw Refusal.invalid("fileName", "fileName must be the path of a file")
         }
         return key
     }
 
-    private static func id(_ document: JSONBody) throws(Refusal) -> UploadID {
+    private static func id(_ document: JSONBody) throws -> UploadID {
         guard let id = UInt128(try document.requiredText("uploadId"), radix: 16) else {
             throw Refusal(of: DriveRefusal.noSuchUpload)
         }
@@ -26,23 +26,20 @@ enum PartOperations {
     }
 
     /// `POST /api/initiate-upload {fileName}`.
-    static func begin(_ request: FilesRequest) async throws(Refusal) {
+    static func begin(_ request: FilesRequest) async throws {
         let (user, key) = (try request.user, try self.key(try await request.document()))
-        let id = try await mappingErrors { () throws(AccessError) in
-            try await request.drives.objects.openUpload(
-                of: key, in: user.drive, attributes: ObjectAttributes(),
-                deadline: request.deadline)
-        }
+        let id = try await request.drives.objects.openUpload(
+            of: key, in: user.drive, attributes: ObjectAttributes(), deadline: request.deadline)
         await request.respond(.ok, .object([Member("uploadId", .text(id.description))]))
     }
 
     /// `POST /api/get-presigned-url {fileName, uploadId, partNumber}`.
-    static func sign(_ request: FilesRequest) async throws(Refusal) {
+    static func sign(_ request: FilesRequest) async throws {
         let document = try await request.document()
         let (key, id) = (try self.key(document), try self.id(document))
         guard let number = try document.number("partNumber"),
             let part = PartNumber(Int(clamping: number))
-        else { throw .invalid("partNumber", "partNumber must be from 1 to 10,000") }
+        else { throw Refusal.invalid("partNumber", "partNumber must be from 1 to 10,000") }
         let name = String(decoding: PercentCoding.encode(key.utf8), as: UTF8.self)
         // The name needn't be signed, since the upload accepts only its own.
         let target = try await request.sign(
@@ -51,7 +48,7 @@ enum PartOperations {
         await request.respond(.ok, .object([Member("presignedUrl", .text(url))]))
     }
 
-    static func put(_ request: FilesRequest) async throws(Refusal) {
+    static func put(_ request: FilesRequest) async throws {
         let drive = try request.subject.user.drive
         guard let id = UInt128(request.captures[0], radix: 16),
             let number = Int(request.captures[1]).flatMap({ PartNumber($0) }),
@@ -61,25 +58,23 @@ enum PartOperations {
         let stated = try PutOptions(head).stated
         let body = ExchangeBody(request.exchange)
         let part: StoredPart
-        do throws(AccessError) {
+        do {
             part = try await request.drives.objects.putPart(
                 number, of: UploadID(rawValue: id), of: key, in: drive, body, stated: stated,
                 on: request.exchange.loop, deadline: request.deadline)
-        } catch { throw body.refusal ?? Refusal(of: error) }
+        } catch { throw body.refusal ?? error }
         await request.respond(.ok) { $0.add(etag: part.etag) }
     }
 
     /// `POST /api/complete-upload {fileName, uploadId, parts: [{PartNumber, ETag}]}`.
-    static func complete(_ request: FilesRequest) async throws(Refusal) {
+    static func complete(_ request: FilesRequest) async throws {
         let user = try request.user
         let document = try await request.document(limitBytes: 1 << 20)
         let (key, id) = (try self.key(document), try self.id(document))
         let wanted = try self.parts(document)
-        let result = try await mappingErrors { () throws(AccessError) in
-            try await request.drives.objects.completeUpload(
-                id, of: key, in: user.drive, on: request.exchange.loop, deadline: request.deadline
-            ) { contents in Self.choose(wanted, from: contents) }
-        }
+        let result = try await request.drives.objects.completeUpload(
+            id, of: key, in: user.drive, on: request.exchange.loop, deadline: request.deadline
+        ) { contents in Self.choose(wanted, from: contents) }
         switch result {
         case .failure(let refusal): throw refusal
         case .success(let file):
@@ -97,25 +92,27 @@ enum PartOperations {
         let etag: String
     }
 
-    private static func parts(_ document: JSONBody) throws(Refusal) -> [Part] {
+    private static func parts(_ document: JSONBody) throws -> [Part] {
         let limit = Int(CatalogLimits.partsPerUpload)
         var parts: [Part] = []
         for value in try document.list("parts", limit: limit) ?? [] {
-            guard value.names != nil else { throw .invalid("parts", "Each part must be an object") }
+            guard value.names != nil else {
+                throw Refusal.invalid("parts", "Each part must be an object")
+            }
             let part = JSONBody(value)
             guard
                 let number = try part.number("PartNumber").flatMap({ PartNumber(Int(clamping: $0)) }
                 )
-            else { throw .invalid("parts", "PartNumber must be from 1 to 10,000") }
+            else { throw Refusal.invalid("parts", "PartNumber must be from 1 to 10,000") }
             parts.append(
                 Part(
                     number: number,
                     etag: try part.requiredText("ETag").replacing("\"", with: "")))
         }
-        guard !parts.isEmpty else { throw .invalid("parts", "parts is missing") }
+        guard !parts.isEmpty else { throw Refusal.invalid("parts", "parts is missing") }
         parts.sort { $0.number < $1.number }
         for (part, next) in zip(parts, parts.dropFirst()) where part.number == next.number {
-            throw .invalid("parts", "Part \(part.number) appears more than once")
+            throw Refusal.invalid("parts", "Part \(part.number) appears more than once")
         }
         return parts
     }

@@ -14,7 +14,7 @@ enum TextbookOperations {
     /// Resolves a name or relative path in the user's own drive.
     static func place(
         _ name: String, field: String, _ request: FilesRequest
-    ) throws(Refusal) -> FileReference {
+    ) throws -> FileReference {
         try FileReference(
             path: [try request.user.drive.text]
                 + name.splitBytes(separator: "/").map(String.init),
@@ -27,23 +27,21 @@ enum TextbookOperations {
 
     private static func open(
         _ plan: FileUpload.Plan, named name: String, type: String?, _ request: FilesRequest
-    ) async throws(Refusal) -> (UploadName, FileUpload) {
+    ) async throws -> (UploadName, FileUpload) {
         let target = try self.place(name, field: "name", request)
         var plan = plan
         plan.attributes.contentType = type
         let (wanted, subject) = (plan, try request.subject)
-        let upload = try await mappingErrors { () throws(DriveError) in
-            try await FileUploads(request.drives).open(
-                wanted, to: target.path, in: target.drive, by: subject, createsParents: true,
-                deadline: request.deadline)
-        }
+        let upload = try await FileUploads(request.drives).open(
+            wanted, to: target.path, in: target.drive, by: subject, createsParents: true,
+            deadline: request.deadline)
         return (UploadName(bucket: target.drive, id: upload.id), upload)
     }
 
     /// `POST /files/upload {metadata: {name, size, type}}`.
-    static func beginUpload(_ request: FilesRequest) async throws(Refusal) {
+    static func beginUpload(_ request: FilesRequest) async throws {
         guard let metadata = try await request.document().document("metadata") else {
-            throw .invalid("metadata", "metadata is missing")
+            throw Refusal.invalid("metadata", "metadata is missing")
         }
         let size = try UploadOperations.size(metadata, field: "metadata.size")
         let plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
@@ -69,24 +67,24 @@ enum TextbookOperations {
 
     /// `POST /files/presigned-url {name, size, mimeType, chunks: [{id, size}]}`, where an ID is the
     /// chunk's SHA-256. Repeating the call returns the same unfinished upload.
-    static func beginUploadByHashes(_ request: FilesRequest) async throws(Refusal) {
+    static func beginUploadByHashes(_ request: FilesRequest) async throws {
         let document = try await request.document(limitBytes: self.documentLimitBytes)
         let size = try UploadOperations.size(document, field: "size")
         let stated = try self.chunks(in: document)
         guard let first = stated.first, let last = stated.last else {
-            throw .invalid("chunks", "chunks is missing")
+            throw Refusal.invalid("chunks", "chunks is missing")
         }
         guard stated.dropLast().allSatisfy({ $0.size == first.size }), last.size <= first.size,
             last.size > 0 || stated.count == 1
         else {
-            throw .invalid(
+            throw Refusal.invalid(
                 "chunks",
                 "All chunks must have the same size. The last may be smaller, but not empty"
             )
         }
         // Check the first chunk before summing, since the sum could overflow.
         guard first.size <= size, stated.reduce(0, { $0 + $1.size }) == size else {
-            throw .invalid("size", "size must be the sum of the sizes of all chunks")
+            throw Refusal.invalid("size", "size must be the sum of the sizes of all chunks")
         }
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: max(first.size, 1))
         plan.fingerprint = SHA256.hash(stated.flatMap(\.hash))
@@ -112,20 +110,18 @@ enum TextbookOperations {
                 ]))
     }
 
-    private static func chunks(
-        in document: JSONBody
-    ) throws(Refusal) -> [(hash: [UInt8], size: UInt64)] {
+    private static func chunks(in document: JSONBody) throws -> [(hash: [UInt8], size: UInt64)] {
         let limit = Int(CatalogLimits.partsPerUpload)
         var chunks: [(hash: [UInt8], size: UInt64)] = []
         for value in try document.list("chunks", limit: limit) ?? [] {
             guard value.names != nil else {
-                throw .invalid("chunks", "Each chunk must be an object")
+                throw Refusal.invalid("chunks", "Each chunk must be an object")
             }
             let chunk = JSONBody(value)
             guard let hash = Hex.decode(try chunk.requiredText("id")), hash.count == 32,
                 let size = try chunk.number("size")
             else {
-                throw .invalid(
+                throw Refusal.invalid(
                     "chunks", "Each chunk needs its SHA-256 in hexadecimal as id, and its size")
             }
             chunks.append((hash, size))
@@ -135,29 +131,11 @@ enum TextbookOperations {
 
     /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}`. The server doesn't trust the reported
     /// status, and only verifies that the named chunks are stored.
-    static func checkChunks(_ request: FilesRequest) async throws(Refusal) {
+    static func checkChunks(_ request: FilesRequest) async throws {
         let file = try request.file
-        let subject = try request.subject
         let named = try self.hashes(
             in: try await request.document(limitBytes: self.documentLimitBytes))
-        let present = try await mappingErrors { () throws(DriveError) -> Set<[UInt8]> in
-            let uploads = FileUploads(request.drives)
-            let known = try await request.drives.all(
-                FileUploadsQuery(of: subject.user, in: file.drive),
-                deadline: request.deadline)
-            let unfinished = known.last { $0.item == file.path.start && $0.finished == nil }
-            if let unfinished,
-                let hashes = try await uploads.hashes(
-                    of: UploadName(bucket: file.drive, id: unfinished.id),
-                    deadline: request.deadline)
-            {
-                return Set(hashes.values)
-            }
-            let found = try await request.drives.find(
-                file.path, in: file.drive, for: subject, deadline: request.deadline)
-            guard let stored = found.item.file else { throw .refused(.wrongKind) }
-            return try await uploads.hashes(of: stored, in: file.drive, deadline: request.deadline)
-        }
+        let present = try await self.storedHashes(of: file, request)
         let missing = named.filter { !present.contains($0) }
         if let first = missing.first {
             throw Refusal(
@@ -168,20 +146,41 @@ enum TextbookOperations {
         try await FileOperations.get(request)
     }
 
+    /// Returns the chunk hashes of the user's unfinished upload of a file, or else of the file.
+    private static func storedHashes(
+        of file: FileReference, _ request: FilesRequest
+    ) async throws -> Set<[UInt8]> {
+        let subject = try request.subject
+        let uploads = FileUploads(request.drives)
+        let known = try await request.drives.all(
+            FileUploadsQuery(of: subject.user, in: file.drive), deadline: request.deadline)
+        let unfinished = known.last { $0.item == file.path.start && $0.finished == nil }
+        if let unfinished,
+            let hashes = try await uploads.hashes(
+                of: UploadName(bucket: file.drive, id: unfinished.id), deadline: request.deadline)
+        {
+            return Set(hashes.values)
+        }
+        let found = try await request.drives.find(
+            file.path, in: file.drive, for: subject, deadline: request.deadline)
+        guard let stored = found.item.file else { throw DriveError.refused(.wrongKind) }
+        return try await uploads.hashes(of: stored, in: file.drive, deadline: request.deadline)
+    }
+
     private static let chunkStatuses = ["not-uploaded", "uploading", "uploaded"]
 
     /// Returns the chunk IDs, which are SHA-256s.
-    private static func hashes(in document: JSONBody) throws(Refusal) -> [[UInt8]] {
+    private static func hashes(in document: JSONBody) throws -> [[UInt8]] {
         let limit = Int(CatalogLimits.partsPerUpload)
         guard let values = try document.list("chunks", limit: limit), !values.isEmpty else {
-            throw .invalid("chunks", "chunks is missing, or empty")
+            throw Refusal.invalid("chunks", "chunks is missing, or empty")
         }
-        return try values.map { (value) throws(Refusal) in
+        return try values.map { value in
             guard let hash = value["id"]?.text.flatMap({ Hex.decode($0) }), hash.count == 32 else {
-                throw .invalid("chunks", "Each chunk needs its SHA-256 in hexadecimal as id")
+                throw Refusal.invalid("chunks", "Each chunk needs its SHA-256 in hexadecimal as id")
             }
             guard let status = value["status"]?.text, self.chunkStatuses.contains(status) else {
-                throw .invalid(
+                throw Refusal.invalid(
                     "chunks",
                     "Each chunk needs a status: \(self.chunkStatuses.joined(separator: ", "))")
             }
@@ -191,15 +190,15 @@ enum TextbookOperations {
 
     /// `POST /files` with a small file, as the body or in a form. The name comes from the query, a
     /// form field before the file, or the `filename` parameter.
-    static func store(_ request: FilesRequest) async throws(Refusal) {
+    static func store(_ request: FilesRequest) async throws {
         let body: any BodySource
         var names = [request.parameter("name")]
         if let form = FormFiles(request.exchange) {
             let given: String?
-            do throws(BodyError) { given = try await form.nextFile() } catch {
-                throw form.refusal ?? Refusal(of: error)
+            do { given = try await form.nextFile() } catch {
+                throw form.refusal ?? error
             }
-            guard let given else { throw .invalid("file", "The form has no file") }
+            guard let given else { throw Refusal.invalid("file", "The form has no file") }
             names += [form.fields["name"], given]
             body = form
         } else {
@@ -211,11 +210,8 @@ enum TextbookOperations {
         let target = try self.place(name, field: "name", request)
         var upload = DriveAccess.Upload(to: target.path, in: target.drive, by: try request.subject)
         upload.createsParents = true
-        let stored: LocatedItem
-        do throws(DriveError) {
-            stored = try await request.drives.store(
-                body, upload, on: request.exchange.loop, deadline: request.deadline)
-        } catch { throw Refusal(of: error) }
+        let stored = try await request.drives.store(
+            body, upload, on: request.exchange.loop, deadline: request.deadline)
         await request.respond(
             .created,
             .object([
@@ -247,7 +243,7 @@ enum TextbookOperations {
         ])
     }
 
-    static func metadata(_ request: FilesRequest) async throws(Refusal) {
+    static func metadata(_ request: FilesRequest) async throws {
         let place = try await request.findPresent(try request.file)
         await request.respond(.ok, .object([Member("metadata", self.describe(place.item))]))
     }
@@ -255,7 +251,7 @@ enum TextbookOperations {
     private static let downloadSeconds: Int64 = 300
 
     /// Returns a signed URL for the current version that is valid for five minutes.
-    static func download(_ request: FilesRequest) async throws(Refusal) {
+    static func download(_ request: FilesRequest) async throws {
         let file = try request.file
         let place = try await request.findPresent(file)
         guard let head = place.item.file?.head else { throw Refusal(of: DriveRefusal.wrongKind) }
@@ -272,7 +268,7 @@ enum TextbookOperations {
             ]))
     }
 
-    static func delete(_ request: FilesRequest) async throws(Refusal) {
+    static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
         try await request.drive(file.drive).delete(file.path)
         await request.respond(.ok, .object([Member("status", .text("deleted"))]))
@@ -282,7 +278,7 @@ enum TextbookOperations {
 
     /// `POST /files/share {file_id, shared_with | users, permissions}`. The default permission is
     /// `read`.
-    static func share(_ request: FilesRequest) async throws(Refusal) {
+    static func share(_ request: FilesRequest) async throws {
         let document = try await request.document()
         let file = try FileReference(id: try document.requiredText("file_id"), field: "file_id")
         try document.allow(only: ["file_id", "shared_with", "users", "permissions", "auth_token"])
@@ -299,13 +295,13 @@ enum TextbookOperations {
             ]))
     }
 
-    private static func role(_ document: JSONBody) throws(Refusal) -> DriveRole {
+    private static func role(_ document: JSONBody) throws -> DriveRole {
         switch try document.text("permissions") ?? "read" {
         case "read": return .viewer
         case "write": return .editor
         case let word:
             guard let role = DriveRole.allCases.first(where: { "\($0)" == word }) else {
-                throw .invalid("permissions", "permissions must be read, write, or a role")
+                throw Refusal.invalid("permissions", "permissions must be read, write, or a role")
             }
             return role
         }
@@ -315,28 +311,26 @@ enum TextbookOperations {
     /// changes nothing.
     private static func users(
         _ document: JSONBody, toShare file: FileReference, _ request: FilesRequest
-    ) async throws(Refusal) -> [UserName] {
+    ) async throws -> [UserName] {
         let owner = try await request.find(file).place.owner
         var users: [UserName] = []
         for field in ["shared_with", "users"] {
             for value in try document.members(field, limit: CatalogLimits.grantsPerItem) {
                 guard let name = value.text.flatMap({ UserName($0) }) else {
-                    throw .invalid(field, "\(field) must be a username, or a list of them")
+                    throw Refusal.invalid(field, "\(field) must be a username, or a list of them")
                 }
                 guard name.owner != owner else {
-                    throw .invalid(field, "\(name) already owns this file")
+                    throw Refusal.invalid(field, "\(name) already owns this file")
                 }
-                let isKnown = try await mappingErrors { () throws(AccountError) in
-                    try await request.accounts.isKnown(name, deadline: request.deadline)
-                }
+                let isKnown = try await request.accounts.isKnown(name, deadline: request.deadline)
                 guard isKnown else {
-                    throw .invalid(field, "There is no user or team named \(name)")
+                    throw Refusal.invalid(field, "There is no user or team named \(name)")
                 }
                 if !users.contains(name) { users.append(name) }
             }
         }
         guard !users.isEmpty else {
-            throw .invalid("shared_with", "Name at least one user in shared_with or users")
+            throw Refusal.invalid("shared_with", "Name at least one user in shared_with or users")
         }
         return users
     }

@@ -6,11 +6,9 @@ import HTTPSyntax
 
 /// S3 access keys that users create for themselves.
 enum AccessKeyOperations {
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let user = try request.user
-        let keys = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.accessKeys(of: user.owner, deadline: request.deadline)
-        }
+        let keys = try await request.accounts.accessKeys(of: user.owner, deadline: request.deadline)
         await request.respond(
             .ok,
             .object([
@@ -26,29 +24,25 @@ enum AccessKeyOperations {
             ]))
     }
 
-    static func create(_ request: FilesRequest) async throws(Refusal) {
+    static func create(_ request: FilesRequest) async throws {
         let user = try request.user
         if request.exchange.head.framing != .none, request.exchange.head.contentLength != 0 {
             try await request.document().allow(only: [])
         }
-        let key = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.createAccessKey(
-                for: user.owner, by: request.credential, deadline: request.deadline)
-        }
+        let key = try await request.accounts.createAccessKey(
+            for: user.owner, by: request.credential, deadline: request.deadline)
         await request.respond(
             .created,
             .object([Member("id", .text(key.id.text)), Member("secret", .text(key.secret))]))
     }
 
-    static func delete(_ request: FilesRequest) async throws(Refusal) {
+    static func delete(_ request: FilesRequest) async throws {
         let user = try request.user
         guard let id = AccessKeyID(request.captures[0]) else {
             throw Refusal(of: AccountError.noSuchKey)
         }
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.deleteAccessKey(
-                id, of: user.owner, by: request.credential, deadline: request.deadline)
-        }
+        try await request.accounts.deleteAccessKey(
+            id, of: user.owner, by: request.credential, deadline: request.deadline)
         request.audit(.accessKeyDeleted, name: id.text, in: user.drive)
         await request.respond(.noContent)
     }

@@ -15,7 +15,7 @@ import Signing
 enum ClusterOperations {
     private static let path = Array("/v1/cluster".utf8)
 
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let cluster = request.drives.objects.metadata.cluster
         let status = await HealthMonitor(cluster).check()
         let repairs = status.repairs
@@ -40,8 +40,8 @@ enum ClusterOperations {
 
     /// Lists the failing checks without their details. It needs no recent sign-in, since the web
     /// app's banner must warn an administrator who is doing something else.
-    static func getHealth(_ request: FilesRequest) async throws(Refusal) {
-        guard request.signedIn?.user.isAdministrator == true else { throw .notAdministrator }
+    static func getHealth(_ request: FilesRequest) async throws {
+        guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
         let status = await HealthMonitor(request.drives.objects.metadata.cluster).check()
         let problems = status.problems.map(\.check).map { check -> JSONValue in
             [
@@ -66,7 +66,7 @@ enum ClusterOperations {
     }
 
     /// Lists the edges and cache nodes for any user, and names the caller's own cache node.
-    static func listEdges(_ request: FilesRequest) async throws(Refusal) {
+    static func listEdges(_ request: FilesRequest) async throws {
         let (cluster, exchange) = (request.drives.objects.metadata.cluster, request.exchange)
         let edges = cluster.caches.compactMap { node -> JSONValue? in
             let record = node.record

@@ -8,11 +8,11 @@ import Primitives
 /// The directory of users and teams, and the policy for all accounts.
 enum DirectoryOperations {
     /// Suggests users and teams to share with.
-    static func search(_ request: FilesRequest) async throws(Refusal) {
-        guard let caller = request.signedIn else { throw .notSignedIn }
+    static func search(_ request: FilesRequest) async throws {
+        guard let caller = request.signedIn else { throw Refusal.notSignedIn }
         let text = request.parameter("q") ?? ""
         guard text.utf8.count <= CatalogLimits.userLabelBytes else {
-            throw .invalid("q", "q can have at most \(CatalogLimits.userLabelBytes) bytes")
+            throw Refusal.invalid("q", "q can have at most \(CatalogLimits.userLabelBytes) bytes")
         }
         let found = try await request.users.directory.search(
             text, by: caller, deadline: request.deadline)
@@ -29,9 +29,7 @@ enum DirectoryOperations {
     }
 
     /// Returns the user or team that a body's `username` names, which may be an email address.
-    static func recipient(
-        in document: JSONBody, _ request: FilesRequest
-    ) async throws(Refusal) -> UserName {
+    static func recipient(in document: JSONBody, _ request: FilesRequest) async throws -> UserName {
         guard let address = EmailAddress(try document.requiredText("username")) else {
             return try document.user("username")
         }
@@ -42,10 +40,8 @@ enum DirectoryOperations {
         return user
     }
 
-    static func getPolicy(_ request: FilesRequest) async throws(Refusal) {
-        let policy = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.policy(deadline: request.deadline)
-        }
+    static func getPolicy(_ request: FilesRequest) async throws {
+        let policy = try await request.accounts.policy(deadline: request.deadline)
         await request.respond(
             .ok,
             .object([
@@ -54,16 +50,14 @@ enum DirectoryOperations {
             ]))
     }
 
-    static func changePolicy(_ request: FilesRequest) async throws(Refusal) {
+    static func changePolicy(_ request: FilesRequest) async throws {
         let document = try await request.document()
         try document.allow(only: ["directory", "require_two_factor"])
         let change = ChangeAccountPolicy(
             hasDirectory: try document.choice("directory"),
             requiresTwoFactor: try document.choice("require_two_factor"))
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.changePolicy(
-                change, by: request.credential, deadline: request.deadline)
-        }
+        try await request.accounts.changePolicy(
+            change, by: request.credential, deadline: request.deadline)
         request.users.directory.forgetPolicy()
         if let session = request.signedIn?.session { request.users.forget(session.token) }
         var noted: [AccountChange] = []

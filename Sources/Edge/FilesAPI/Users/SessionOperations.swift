@@ -11,7 +11,7 @@ enum SessionOperations {
     private static let noSuchSession = Refusal(
         .notFound, code: "no-such-session", "You have no such session")
 
-    static func create(_ request: FilesRequest) async throws(Refusal) {
+    static func create(_ request: FilesRequest) async throws {
         let document = try await request.document()
         try document.allow(only: ["username", "password", "code", "label", "scope"])
         let name = try document.requiredText("username", limitBytes: 256)
@@ -25,7 +25,7 @@ enum SessionOperations {
     }
 
     /// Creates a session for files only, which a device can keep in place of the request's.
-    static func derive(_ request: FilesRequest) async throws(Refusal) {
+    static func derive(_ request: FilesRequest) async throws {
         let document = try await request.document()
         try document.allow(only: ["label"])
         guard let parent = request.signedIn?.session else { throw Self.noSuchSession }
@@ -37,7 +37,7 @@ enum SessionOperations {
     }
 
     /// Confirms the password, which allows the session sensitive actions for ten minutes.
-    static func reauthenticate(_ request: FilesRequest) async throws(Refusal) {
+    static func reauthenticate(_ request: FilesRequest) async throws {
         let document = try await request.document()
         try await self.reauthenticate(request, by: "password", in: document)
         await request.respond(.noContent)
@@ -46,7 +46,7 @@ enum SessionOperations {
     /// Verifies the password in the named member of a body, along with its `code`.
     static func reauthenticate(
         _ request: FilesRequest, by member: String, in document: JSONBody
-    ) async throws(Refusal) {
+    ) async throws {
         var signIn = UserAuthenticator.SignIn(
             name: try request.user.text,
             password: try document.requiredText(member, limitBytes: Self.passwordLimitBytes),
@@ -57,14 +57,14 @@ enum SessionOperations {
     }
 
     /// Returns the session label in the body, or else the user agent.
-    static func label(_ document: JSONBody, _ request: FilesRequest) throws(Refusal) -> String {
+    static func label(_ document: JSONBody, _ request: FilesRequest) throws -> String {
         let agent = request.exchange.head.headers.text("user-agent") ?? "unknown"
         return try document.text("label", limitBytes: CatalogLimits.userLabelBytes)
             ?? agent.prefix(bytes: CatalogLimits.userLabelBytes)
     }
 
     /// Parses a scope such as `{"scope": {"role": "viewer", "folder": "ada:1k9x"}}`.
-    private static func scope(_ document: JSONBody) throws(Refusal) -> AccessScope? {
+    private static func scope(_ document: JSONBody) throws -> AccessScope? {
         guard let scope = try document.document("scope") else { return nil }
         try scope.allow(only: ["role", "folder"])
         var item: DriveItem?
@@ -78,7 +78,7 @@ enum SessionOperations {
     /// Signs a user in, and responds with the new session.
     static func respond(
         signingIn signIn: UserAuthenticator.SignIn, _ request: FilesRequest
-    ) async throws(Refusal) {
+    ) async throws {
         let session = try await request.users.signIn(signIn, deadline: request.deadline)
         request.exchange.user = session.user.text
         await request.respond(.created, self.describe(session)) { headers in
@@ -95,7 +95,7 @@ enum SessionOperations {
         }
     }
 
-    static func list(_ request: FilesRequest) async throws(Refusal) {
+    static func list(_ request: FilesRequest) async throws {
         let user = try request.user
         let sessions = try await request.users.sessions(of: user, deadline: request.deadline)
         let current = request.signedIn?.session.token
@@ -139,7 +139,7 @@ enum SessionOperations {
     }
 
     /// Revokes a session. The ID `current` stands for the request's own.
-    static func revoke(_ request: FilesRequest) async throws(Refusal) {
+    static func revoke(_ request: FilesRequest) async throws {
         let user = try request.user
         let isOwn = request.captures[0] == "current"
         // Otherwise a stolen device could sign out those from which the user would revoke it.

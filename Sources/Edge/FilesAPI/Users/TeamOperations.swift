@@ -7,7 +7,7 @@ import Primitives
 
 /// Teams. Administrators create them, and their managers choose the members.
 enum TeamOperations {
-    private static func name(_ request: FilesRequest) throws(Refusal) -> UserName {
+    private static func name(_ request: FilesRequest) throws -> UserName {
         guard let name = UserName(request.captures[0]) else {
             throw Refusal(.notFound, code: "no-such-team", "Invalid team name")
         }
@@ -15,34 +15,28 @@ enum TeamOperations {
     }
 
     /// Lists the user's teams, or all teams for administrators who don't pass `mine`.
-    static func list(_ request: FilesRequest) async throws(Refusal) {
-        guard let user = request.signedIn?.user else { throw .notSignedIn }
+    static func list(_ request: FilesRequest) async throws {
+        guard let user = request.signedIn?.user else { throw Refusal.notSignedIn }
         let deadline = request.deadline
         let seesAll = try request.flag("mine") ? false : try await request.actsAsAdministrator()
-        let teams = try await mappingErrors { () throws(AccountError) in
-            if seesAll { return try await request.accounts.teams(deadline: deadline) }
-            var teams: [Team] = []
-            for membership in user.teams {
-                teams.append(try await request.accounts.team(membership.team, deadline: deadline))
-            }
-            return teams
+        var teams = seesAll ? try await request.accounts.teams(deadline: deadline) : []
+        for membership in user.teams where !seesAll {
+            teams.append(try await request.accounts.team(membership.team, deadline: deadline))
         }
         let names = await self.displayNames(in: teams, request)
         let documents = teams.map { self.describe($0, displayNames: names) }
         await request.respond(.ok, .object([Member("teams", .array(documents))]))
     }
 
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let name = try self.name(request)
-        guard let user = request.signedIn?.user else { throw .notSignedIn }
+        guard let user = request.signedIn?.user else { throw Refusal.notSignedIn }
         if !user.teams.contains(where: { $0.team == name }),
             try await !request.actsAsAdministrator()
         {
             throw Refusal(of: AccountError.noSuchTeam(name))
         }
-        let team = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.team(name, deadline: request.deadline)
-        }
+        let team = try await request.accounts.team(name, deadline: request.deadline)
         let names = await self.displayNames(in: [team], request)
         await request.respond(.ok, self.describe(team, displayNames: names))
     }
@@ -73,7 +67,7 @@ enum TeamOperations {
         ])
     }
 
-    static func create(_ request: FilesRequest) async throws(Refusal) {
+    static func create(_ request: FilesRequest) async throws {
         let document = try await request.document()
         let name = try document.user("name")
         let quota = try document.number("quota_bytes")
@@ -94,29 +88,25 @@ enum TeamOperations {
     }
 
     /// Changes the team's display name.
-    static func rename(_ request: FilesRequest) async throws(Refusal) {
+    static func rename(_ request: FilesRequest) async throws {
         let name = try self.name(request)
         guard let title = try UserOperations.label("display_name", try await request.document())
-        else { throw .invalid("display_name", "display_name is missing") }
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.renameTeam(
-                name, to: title, by: request.credential, deadline: request.deadline)
-        }
+        else { throw Refusal.invalid("display_name", "display_name is missing") }
+        try await request.accounts.renameTeam(
+            name, to: title, by: request.credential, deadline: request.deadline)
         await request.respond(.noContent)
     }
 
-    static func remove(_ request: FilesRequest) async throws(Refusal) {
+    static func remove(_ request: FilesRequest) async throws {
         let name = try self.name(request)
         let heir = try UserOperations.heir(request)
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.removeTeam(
-                name, heir: heir, by: request.credential, deadline: request.deadline)
-        }
+        try await request.accounts.removeTeam(
+            name, heir: heir, by: request.credential, deadline: request.deadline)
         await request.respond(.noContent)
     }
 
     /// Adds a member, or changes their role. Members are editors by default.
-    static func setMember(_ request: FilesRequest) async throws(Refusal) {
+    static func setMember(_ request: FilesRequest) async throws {
         let (team, user) = (try self.name(request), try self.member(request))
         let document = try await request.document()
         try document.allow(only: ["role"])
@@ -125,11 +115,11 @@ enum TeamOperations {
     }
 
     /// Removes a member. Any member may remove themselves.
-    static func removeMember(_ request: FilesRequest) async throws(Refusal) {
+    static func removeMember(_ request: FilesRequest) async throws {
         try await self.set(nil, of: try self.member(request), in: try self.name(request), request)
     }
 
-    private static func member(_ request: FilesRequest) throws(Refusal) -> UserName {
+    private static func member(_ request: FilesRequest) throws -> UserName {
         guard let user = UserName(request.captures[1]) else {
             throw Refusal(.notFound, code: "no-such-user", "Invalid username")
         }
@@ -138,12 +128,9 @@ enum TeamOperations {
 
     private static func set(
         _ role: DriveRole?, of user: UserName, in team: UserName, _ request: FilesRequest
-    ) async throws(Refusal) {
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.setRole(
-                role, of: user, in: team, by: request.credential,
-                deadline: request.deadline)
-        }
+    ) async throws {
+        try await request.accounts.setRole(
+            role, of: user, in: team, by: request.credential, deadline: request.deadline)
         // Log it in both the team's drive, for its managers, and the user's.
         if role == nil { request.audit(.memberRemoved, user, in: team.drive) }
         request.audit(.userChanged, team, in: user.drive, details: [.role: AuditDetails.text(role)])
@@ -151,18 +138,15 @@ enum TeamOperations {
     }
 
     /// Creates an additional drive for the team.
-    static func createDrive(_ request: FilesRequest) async throws(Refusal) {
+    static func createDrive(_ request: FilesRequest) async throws {
         let team = try self.name(request)
         let document = try await request.document()
         guard let drive = BucketName(try document.requiredText("name")) else {
-            throw .invalid("name", "name must have \(UserName.rule)")
+            throw Refusal.invalid("name", "name must have \(UserName.rule)")
         }
         let quota = try document.number("quota_bytes")
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.createDrive(
-                drive, of: team, quotaBytes: quota, by: request.credential,
-                deadline: request.deadline)
-        }
+        try await request.accounts.createDrive(
+            drive, of: team, quotaBytes: quota, by: request.credential, deadline: request.deadline)
         await request.respond(.created, .object([Member("name", .text(drive.text))]))
     }
 }

@@ -7,11 +7,9 @@ import Primitives
 
 /// Two-factor authentication with an authenticator app.
 enum TwoFactorOperations {
-    static func get(_ request: FilesRequest) async throws(Refusal) {
+    static func get(_ request: FilesRequest) async throws {
         let user = try request.user
-        let isOn = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.hasTwoFactor(user, deadline: request.deadline)
-        }
+        let isOn = try await request.accounts.hasTwoFactor(user, deadline: request.deadline)
         let policy = try await request.users.directory.policy(deadline: request.deadline)
         await request.respond(
             .ok,
@@ -21,7 +19,7 @@ enum TwoFactorOperations {
     }
 
     /// Returns a new secret, as text and as a URL for a QR code. It isn't active yet.
-    static func propose(_ request: FilesRequest) async throws(Refusal) {
+    static func propose(_ request: FilesRequest) async throws {
         let user = try request.user
         let secret = Base32.encode(request.accounts.proposeTwoFactor())
         await request.respond(
@@ -35,25 +33,22 @@ enum TwoFactorOperations {
     }
 
     /// Activates a secret, given a valid code for it.
-    static func set(_ request: FilesRequest) async throws(Refusal) {
+    static func set(_ request: FilesRequest) async throws {
         let user = try request.user
         let document = try await request.document()
         guard let secret = Base32.decode(try document.requiredText("secret", limitBytes: 256))
         else {
-            throw .invalid("secret", "secret must be the value that POST returned")
+            throw Refusal.invalid("secret", "secret must be the value that POST returned")
         }
         let code = try document.requiredText("code", limitBytes: 64)
-        let recovery = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.setTwoFactor(
-                secret, code: code, of: user, by: request.credential,
-                deadline: request.deadline)
-        }
+        let recovery = try await request.accounts.setTwoFactor(
+            secret, code: code, of: user, by: request.credential, deadline: request.deadline)
         request.audit(.twoFactorChanged, user, details: [.twoFactor: "on"])
         await request.respond(
             .ok, .object([Member("recovery_codes", .array(recovery.map { .text($0) }))]))
     }
 
-    static func remove(_ request: FilesRequest) async throws(Refusal) {
+    static func remove(_ request: FilesRequest) async throws {
         let policy = try await request.users.directory.policy(deadline: request.deadline)
         guard !policy.requiresTwoFactor else {
             throw Refusal(
@@ -64,15 +59,13 @@ enum TwoFactorOperations {
     }
 
     /// Turns off two-factor authentication for a user who has lost their authenticator.
-    static func reset(_ request: FilesRequest) async throws(Refusal) {
+    static func reset(_ request: FilesRequest) async throws {
         try await self.remove(of: try UserOperations.name(request), request)
     }
 
-    private static func remove(of user: UserName, _ request: FilesRequest) async throws(Refusal) {
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.removeTwoFactor(
-                of: user, by: request.credential, deadline: request.deadline)
-        }
+    private static func remove(of user: UserName, _ request: FilesRequest) async throws {
+        try await request.accounts.removeTwoFactor(
+            of: user, by: request.credential, deadline: request.deadline)
         await request.respond(.noContent)
     }
 }

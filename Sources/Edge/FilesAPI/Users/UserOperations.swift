@@ -7,18 +7,17 @@ import Primitives
 
 /// The user's own account, and user management for administrators.
 enum UserOperations {
-    static func me(_ request: FilesRequest) async throws(Refusal) {
-        guard let signedIn = request.signedIn else { throw .notSignedIn }
+    static func me(_ request: FilesRequest) async throws {
+        guard let signedIn = request.signedIn else { throw Refusal.notSignedIn }
         let user = signedIn.user
         let subject = try request.subject
         var drive = JSONValue.null
-        do throws(DriveError) {
+        do throws {
             let own = request.drives.drive(
                 user.name.drive, for: subject, deadline: request.deadline)
             drive = DriveOperations.describe(try await own.usage(), user.name.drive)
-        } catch {
+        } catch DriveError.refused {
             // The session's scope covers only part of the drive.
-            guard case .refused = error else { throw Refusal(of: error) }
         }
         let setup = Member("needs_two_factor", .bool(signedIn.needsTwoFactor))
         await request.respond(
@@ -26,15 +25,13 @@ enum UserOperations {
     }
 
     /// Changes the user's display name and email address.
-    static func changeMe(_ request: FilesRequest) async throws(Refusal) {
-        guard let signedIn = request.signedIn else { throw .notSignedIn }
+    static func changeMe(_ request: FilesRequest) async throws {
+        guard let signedIn = request.signedIn else { throw Refusal.notSignedIn }
         let changes = try self.changes(try await request.document())
         var user = signedIn.user
         let name = user.name
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.change(
-                name, changes, by: request.credential, deadline: request.deadline)
-        }
+        try await request.accounts.change(
+            name, changes, by: request.credential, deadline: request.deadline)
         request.users.forget(signedIn.session.token)
         request.audit(.userChanged, name, [.profile])
         changes.apply(to: &user)
@@ -42,15 +39,13 @@ enum UserOperations {
     }
 
     /// Changes the password, revokes all sessions, and responds with a new one.
-    static func changePassword(_ request: FilesRequest) async throws(Refusal) {
+    static func changePassword(_ request: FilesRequest) async throws {
         let user = try request.user
         let document = try await request.document()
         let password = try document.requiredText("password")
         try await SessionOperations.reauthenticate(request, by: "current_password", in: document)
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.setPassword(
-                password, of: user, by: request.credential, deadline: request.deadline)
-        }
+        try await request.accounts.setPassword(
+            password, of: user, by: request.credential, deadline: request.deadline)
         request.audit(.passwordChanged, user)
         // The two-factor code is now used up, so the client must sign in with the next one.
         guard try document.text("code") == nil else { return await request.respond(.noContent) }
@@ -62,15 +57,13 @@ enum UserOperations {
 
     // MARK: For administrators
 
-    static func list(_ request: FilesRequest) async throws(Refusal) {
-        let users = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.users(deadline: request.deadline)
-        }
+    static func list(_ request: FilesRequest) async throws {
+        let users = try await request.accounts.users(deadline: request.deadline)
         await request.respond(.ok, .object([Member("users", .array(users.map(self.describe)))]))
     }
 
     /// Creates a user, and an invitation unless the body has a password.
-    static func create(_ request: FilesRequest) async throws(Refusal) {
+    static func create(_ request: FilesRequest) async throws {
         let document = try await request.document()
         var user = Accounts.NewUser(try document.user("username"))
         user.isAdministrator = try document.flag("administrator")
@@ -81,13 +74,12 @@ enum UserOperations {
         user.changes.mayCreateBuckets = try document.choice("may_create_buckets")
         let new = user
         let deadline = request.deadline
-        let secret = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.create(new, by: request.credential, deadline: deadline)
-            return new.password == nil
-                ? try await request.accounts.invite(
-                    new.name, isReset: false, by: request.credential, deadline: deadline)
-                : nil
-        }
+        try await request.accounts.create(new, by: request.credential, deadline: deadline)
+        let secret =
+            new.password == nil
+            ? try await request.accounts.invite(
+                new.name, isReset: false, by: request.credential, deadline: deadline)
+            : nil
         request.audit(.userChanged, new.name, [.created])
         await request.respond(
             .created,
@@ -97,7 +89,7 @@ enum UserOperations {
             ]))
     }
 
-    private static func changes(_ document: JSONBody) throws(Refusal) -> UserChanges {
+    private static func changes(_ document: JSONBody) throws -> UserChanges {
         var changes = UserChanges()
         changes.displayName = try self.label("display_name", document)
         changes.email = try self.label("email", document)
@@ -105,16 +97,16 @@ enum UserOperations {
     }
 
     /// Returns a string that is safe to show on other users' screens and terminals.
-    static func label(_ name: String, _ document: JSONBody) throws(Refusal) -> String? {
+    static func label(_ name: String, _ document: JSONBody) throws -> String? {
         let text = try document.text(name, limitBytes: CatalogLimits.userLabelBytes)
         let isShown = text?.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
         guard isShown ?? true else {
-            throw .invalid(name, "\(name) must be one line without control characters")
+            throw Refusal.invalid(name, "\(name) must be one line without control characters")
         }
         return text.map { InvisibleText.matches($0) ? "" : $0 }
     }
 
-    static func change(_ request: FilesRequest) async throws(Refusal) {
+    static func change(_ request: FilesRequest) async throws {
         let name = try self.name(request)
         let document = try await request.document()
         var changes = try self.changes(document)
@@ -127,13 +119,10 @@ enum UserOperations {
         }
         let quota = try document.number("quota_bytes")
         let (final, deadline) = (changes, request.deadline)
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.change(
-                name, final, by: request.credential, deadline: deadline)
-            if document.has("quota_bytes") {
-                try await request.accounts.setQuota(
-                    quota, of: name, by: request.credential, deadline: deadline)
-            }
+        try await request.accounts.change(name, final, by: request.credential, deadline: deadline)
+        if document.has("quota_bytes") {
+            try await request.accounts.setQuota(
+                quota, of: name, by: request.credential, deadline: deadline)
         }
         let hasQuota = document.has("quota_bytes")
         request.audit(
@@ -153,43 +142,38 @@ enum UserOperations {
         return noted
     }
 
-    static func remove(_ request: FilesRequest) async throws(Refusal) {
+    static func remove(_ request: FilesRequest) async throws {
         let name = try self.name(request)
         guard name != (try request.user) else {
             throw Refusal(.conflict, code: "is-yourself", "You can't remove yourself")
         }
         let heir = try self.heir(request)
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.remove(
-                name, heir: heir, by: request.credential,
-                deadline: request.deadline)
-        }
+        try await request.accounts.remove(
+            name, heir: heir, by: request.credential, deadline: request.deadline)
         // The account's own log is deleted or transferred with its drive.
         request.audit(.userRemoved, name, in: try request.user.drive)
         await request.respond(.noContent)
     }
 
     /// Returns the new owner for the drives of a removed user or team, or `nil` to delete them.
-    static func heir(_ request: FilesRequest) throws(Refusal) -> UserName? {
+    static func heir(_ request: FilesRequest) throws -> UserName? {
         guard let text = request.parameter("heir") else {
-            throw .invalid(
+            throw Refusal.invalid(
                 "heir", "heir is missing. Name the drive's new owner, or use nobody to delete it")
         }
         let heir = UserName(text)
         guard heir != nil || text == "nobody" else {
-            throw .invalid("heir", "heir must be the name of a user or team, or nobody")
+            throw Refusal.invalid("heir", "heir must be the name of a user or team, or nobody")
         }
         return text == "nobody" ? nil : heir
     }
 
     // MARK: Invitations
 
-    static func invite(_ request: FilesRequest) async throws(Refusal) {
+    static func invite(_ request: FilesRequest) async throws {
         let name = try self.name(request)
-        let secret = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.invite(
-                name, by: request.credential, deadline: request.deadline)
-        }
+        let secret = try await request.accounts.invite(
+            name, by: request.credential, deadline: request.deadline)
         await request.respond(.created, self.describe(secret, of: name))
     }
 
@@ -202,17 +186,14 @@ enum UserOperations {
     }
 
     /// Sets the password of an invited user, and signs them in.
-    static func acceptInvitation(_ request: FilesRequest) async throws(Refusal) {
+    static func acceptInvitation(_ request: FilesRequest) async throws {
         let document = try await request.document()
         let name = try document.user("username")
         let secret = try document.requiredText("token", limitBytes: 256)
         let password = try document.requiredText("password")
         let label = try SessionOperations.label(document, request)
-        try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.accept(
-                invitation: secret, of: name, password: password,
-                deadline: request.deadline)
-        }
+        try await request.accounts.accept(
+            invitation: secret, of: name, password: password, deadline: request.deadline)
         try await SessionOperations.respond(
             signingIn: UserAuthenticator.SignIn(
                 name: name.text, password: password, label: label,
@@ -220,7 +201,7 @@ enum UserOperations {
             request)
     }
 
-    static func name(_ request: FilesRequest) throws(Refusal) -> UserName {
+    static func name(_ request: FilesRequest) throws -> UserName {
         guard let name = UserName(request.captures[0]) else {
             throw Refusal(.notFound, code: "no-such-user", "Invalid username")
         }

@@ -32,8 +32,8 @@ extension LeaseTable {
         let body: [UInt8]
         var ticket: ByteBudget.Ticket?
         defer { ticket.map(self.frameBudget.release) }
-        do throws(Refusal) {
-            guard exchange.head.method == .post else { throw .methodNotAllowed(but: "POST") }
+        do {
+            guard exchange.head.method == .post else { throw Refusal.methodNotAllowed(but: "POST") }
             switch String(decoding: exchange.head.path, as: UTF8.self) {
             case CachePath.frames:
                 let request: FramesRequest = try await Self.read(exchange)
@@ -51,8 +51,9 @@ extension LeaseTable {
             default: throw Refusal(.noSuchKey)
             }
         } catch {
-            return await exchange.refuse(error, contentType: "text/plain") {
-                Array(error.message.utf8)
+            let refusal = Refusal(of: error)
+            return await exchange.refuse(refusal, contentType: "text/plain") {
+                Array(refusal.message.utf8)
             }
         }
         await exchange.respond(.ok, HeaderBlock(), body: body)
@@ -62,14 +63,8 @@ extension LeaseTable {
 
     private static func read<Message: WireMessage>(
         _ exchange: APIExchange
-    ) async throws(Refusal) -> Message {
-        let body = ExchangeBody(exchange, limitBytes: Self.maxRequestBytes)
-        var bytes: [UInt8] = []
-        do throws(BodyError) {
-            while case let next = try await body.next(upTo: 64 << 10), !next.isEmpty {
-                bytes += next
-            }
-        } catch { throw body.refusal ?? Refusal(of: error) }
+    ) async throws -> Message {
+        let bytes = try await ExchangeBody(exchange, limitBytes: Self.maxRequestBytes).collect()
         do throws(FormatError) { return try Message(decoding: bytes) } catch {
             throw Refusal(.invalidRequest, "The request body is malformed")
         }
@@ -80,7 +75,7 @@ extension LeaseTable {
     /// Returns the content that a new lease carries.
     func firstContent(
         of reader: ObjectReader, _ settings: ObjectResponse, for exchange: APIExchange
-    ) async throws(Refusal) -> ContentLease.Content {
+    ) async throws -> ContentLease.Content {
         let (head, headers) = (reader.head, exchange.head.headers)
         let source: any ChunkSource
         switch reader.content {
@@ -89,30 +84,25 @@ extension LeaseTable {
         }
         guard head.size > 0 else { return .inline([]) }
         let plan = try ReadPlan(.get, headers, head, changed: settings.changed)
-        do throws(AccessError) {
-            let run = try await source.run(at: 0, deadline: exchange.deadline)
-                .limited(from: 0, maxChunks: Self.maxChunks)
-            guard head.size <= Self.maxAttachedBytes, plan != .notModified,
-                let request = run.wholeRequest,
-                headers.text("holdfast-have") != "\(request.chunk.name)"
-            else { return .chunks(run, frames: nil) }
-            let frames = try await self.access.blocks.sealedFrames(
-                request, from: source, on: exchange.loop)
-            return .chunks(run, frames: frames)
-        } catch { throw Refusal(of: error) }
+        let run = try await source.run(at: 0, deadline: exchange.deadline)
+            .limited(from: 0, maxChunks: Self.maxChunks)
+        guard head.size <= Self.maxAttachedBytes, plan != .notModified,
+            let request = run.wholeRequest,
+            headers.text("holdfast-have") != "\(request.chunk.name)"
+        else { return .chunks(run, frames: nil) }
+        let frames = try await self.access.blocks.sealedFrames(
+            request, from: source, on: exchange.loop)
+        return .chunks(run, frames: frames)
     }
 
     private func frames(
         _ request: FramesRequest, _ node: NodeID, _ exchange: APIExchange
-    ) async throws(Refusal) -> SealedFrames {
+    ) async throws -> SealedFrames {
         let (source, run) = try await self.run(at: request.position, request.lease, node)
         guard let frames = run.request(request.frames, at: request.position) else {
             throw Self.outOfRange
         }
-        do throws(AccessError) {
-            return try await self.access.blocks.sealedFrames(
-                frames, from: source, on: exchange.loop)
-        } catch { throw Refusal(of: error) }
+        return try await self.access.blocks.sealedFrames(frames, from: source, on: exchange.loop)
     }
 
     private static let outOfRange = Refusal(.invalidRequest, "The lease has no such content")
@@ -120,22 +110,20 @@ extension LeaseTable {
     /// Validates a lease, and returns its chunks at an offset.
     private func run(
         at position: UInt64, _ token: LeaseToken, _ node: NodeID
-    ) async throws(Refusal) -> (any ChunkSource, ChunkRun) {
+    ) async throws -> (any ChunkSource, ChunkRun) {
         guard let lease = self.transfer(token, of: node) else {
             throw Refusal(Status(410), code: "unknown-lease", "The lease is unknown")
         }
         guard case .chunks(let source) = lease.content, position < lease.response.head.size else {
             throw Self.outOfRange
         }
-        do throws(AccessError) {
-            try await lease.access.validate()
-            if let run = lease.transfers.withLock({ $0.run }), run.range.contains(position) {
-                return (source, run)
-            }
-            let run = try await source.run(at: position, deadline: self.access.callDeadline)
-            lease.transfers.withLock { $0.run = run }
+        try await lease.access.validate()
+        if let run = lease.transfers.withLock({ $0.run }), run.range.contains(position) {
             return (source, run)
-        } catch { throw Refusal(of: error) }
+        }
+        let run = try await source.run(at: position, deadline: self.access.callDeadline)
+        lease.transfers.withLock { $0.run = run }
+        return (source, run)
     }
 
     /// Returns a lease that is reusable or whose transfer goes on, and notes the activity.

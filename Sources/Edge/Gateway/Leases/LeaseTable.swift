@@ -75,7 +75,7 @@ package final class LeaseTable: Sendable {
     ///
     /// - Returns: Whether it has responded.
     /// - Throws: What `ReadyResponse.serve` throws.
-    package func reuse(for exchange: APIExchange) async throws(Refusal) -> Bool {
+    package func reuse(for exchange: APIExchange) async throws -> Bool {
         let method = exchange.head.method
         guard method == .get || method == .head, exchange.cacheNode == nil else { return false }
         let key = LeaseIndex.Key.request(ReuseKey(exchange.head))
@@ -130,7 +130,7 @@ package final class LeaseTable: Sendable {
     /// client.
     func serve(
         _ reader: ObjectReader, _ settings: ObjectResponse, to exchange: APIExchange
-    ) async throws(Refusal) {
+    ) async throws {
         guard let draft = exchange.leaseDraft else { brokenInvariant("a lease needs a draft") }
         try settings.checkVersion(of: reader.head)
         var settings = settings

@@ -90,7 +90,7 @@ package final class ReadyResponse: Sendable {
     ///   unsatisfiable. Nothing has been sent then.
     package func serve(
         _ reader: ObjectReader, to exchange: APIExchange, as use: LeaseUse
-    ) async throws(Refusal) {
+    ) async throws {
         if !self.apiHeaders.isEmpty { exchange.extendHeaders { $0.add(self.apiHeaders) } }
         if !self.crossOrigin.isEmpty, let request = CrossOriginRequest(exchange.head),
             let rule = self.crossOrigin.first(where: { $0.allows(request) })
@@ -101,9 +101,7 @@ package final class ReadyResponse: Sendable {
     }
 
     /// Responds to a request that already has the API's and the CORS headers.
-    func send(
-        _ reader: ObjectReader, to exchange: APIExchange, as use: LeaseUse
-    ) async throws(Refusal) {
+    func send(_ reader: ObjectReader, to exchange: APIExchange, as use: LeaseUse) async throws {
         var use = use
         if !self.mayStore { use.source = .uncacheable }
         reader.mayStore = self.mayStore

@@ -60,7 +60,7 @@ package struct DriveURLs: Sendable {
     /// The same arguments yield the same URLs until the key is rotated, so caches recognize them.
     package func sign(
         _ targets: [Target], _ terms: Terms, for signedIn: SignedInUser, deadline: Instant
-    ) async throws(Refusal) -> [String] {
+    ) async throws -> [String] {
         guard terms.isBoundToSession || signedIn.session.mayManageAccount else {
             throw Refusal(
                 .forbidden, "An app password or scoped session can't create URLs that outlive it")
@@ -85,7 +85,7 @@ package struct DriveURLs: Sendable {
     /// Authenticates a request by its URL. The request is stopped if the URL is revoked later.
     ///
     /// - Throws: 403 unless the URL is a valid link into a drive that allows this request.
-    package func authenticate(_ exchange: APIExchange) async throws(Refusal) -> Verified {
+    package func authenticate(_ exchange: APIExchange) async throws -> Verified {
         let link = try await self.links.authenticLink(exchange)
         // The owner of a bucket named `api` can get links with the paths of the textbook API.
         guard let holder = link.policy.user, let name = UserName(holder.name) else {
@@ -118,17 +118,14 @@ package struct DriveURLs: Sendable {
     /// Returns the link's user and session, or `nil` if the link is suspended or revoked.
     private func current(
         _ link: Link, _ name: UserName, _ token: TokenHash?, _ deadline: Instant
-    ) async throws(Refusal) -> Current? {
+    ) async throws -> Current? {
         guard try await self.links.hasKey(of: link, deadline: deadline) else { return nil }
         if let token {
             let signedIn = try await self.users.session(token, in: name.slot, deadline: deadline)
             guard let signedIn, signedIn.user.name == name else { return nil }
             return Current(user: signedIn.user, signedIn: signedIn)
         }
-        let user: User?
-        do throws(ClusterError) {
-            user = try await self.links.cluster.query(UserQuery(name), deadline: deadline).found
-        } catch { throw Refusal(of: error) }
+        let user = try await self.links.cluster.query(UserQuery(name), deadline: deadline).found
         guard let user, !user.isDisabled, link.policy.epochs == Self.epochs(of: user) else {
             return nil
         }

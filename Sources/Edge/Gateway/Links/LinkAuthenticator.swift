@@ -26,15 +26,11 @@ package final class LinkAuthenticator: Sendable {
 
     /// Returns the query string of a link for each policy, signed with the current key. The caller
     /// must have checked that the requester may do everything that they allow.
-    package func sign(_ policies: [LinkPolicy], deadline: Instant) async throws(Refusal) -> [String]
-    {
+    package func sign(_ policies: [LinkPolicy], deadline: Instant) async throws -> [String] {
         var queries: [String] = []
         for start in stride(from: 0, to: policies.count, by: SignLinkRequest.maxPolicies) {
             let batch = Array(policies[start...].prefix(SignLinkRequest.maxPolicies))
-            let answer: SignLinkResponse
-            do throws(ClusterError) {
-                answer = try await self.cluster.signLinks(batch, deadline: deadline)
-            } catch { throw Refusal(of: error) }
+            let answer = try await self.cluster.signLinks(batch, deadline: deadline)
             switch answer {
             case .signed(let signed) where signed.count == batch.count: queries += signed
             case .signed: throw Refusal(.internalError, cause: "wrong number of signed links")
@@ -47,7 +43,7 @@ package final class LinkAuthenticator: Sendable {
     }
 
     /// Returns the link in the query. Throws 403 unless one of the cluster's keys signed it.
-    package func authenticLink(_ exchange: APIExchange) async throws(Refusal) -> Link {
+    package func authenticLink(_ exchange: APIExchange) async throws -> Link {
         let read: Link?
         do throws(LinkRefusal) {
             read = try Link.read(rawQuery: Array(exchange.head.query ?? []))
@@ -70,7 +66,7 @@ package final class LinkAuthenticator: Sendable {
     /// - Parameter rawPath: The request's path in the form of `LinkPath`, not decoded.
     package func check(
         _ link: Link, allows rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
-    ) throws(Refusal) {
+    ) throws {
         try self.cluster.clock.requireSynchronized()
         let request = LinkRequest(
             method: exchange.head.method.description, rawPath: rawPath,
@@ -79,7 +75,7 @@ package final class LinkAuthenticator: Sendable {
     }
 
     /// Returns whether the key that signed a link still exists.
-    package func hasKey(of link: Link, deadline: Instant) async throws(Refusal) -> Bool {
+    package func hasKey(of link: Link, deadline: Instant) async throws -> Bool {
         try await self.key(link.policy.keyID, deadline: deadline) != nil
     }
 
@@ -97,8 +93,7 @@ package final class LinkAuthenticator: Sendable {
         return Refusal(of: refusal)
     }
 
-    private func key(_ id: LinkKeyID, deadline: Instant) async throws(Refusal) -> Ed25519PublicKey?
-    {
+    private func key(_ id: LinkKeyID, deadline: Instant) async throws -> Ed25519PublicKey? {
         if let key = try await self.keys.keys(deadline: deadline)[id] { return key }
         return await self.recentKeys.key(id, deadline: deadline)
     }

@@ -35,16 +35,14 @@ final class LinkKeyRing: Sendable {
         self.source = source
     }
 
-    func keys(deadline: Instant) async throws(Refusal) -> Keys {
-        do throws(ClusterError) {
-            let keys = try await self.cache.valueOrStale(
-                .all, in: self.environment, deadline: deadline
-            ) {
-                (deadline) async throws(ClusterError) -> Keys? in
-                Self.usable(try await self.source.linkKeys(deadline: deadline))
-            }
-            return keys ?? [:]
-        } catch { throw Refusal(of: error) }
+    func keys(deadline: Instant) async throws -> Keys {
+        let keys = try await self.cache.valueOrStale(
+            .all, in: self.environment, deadline: deadline
+        ) {
+            (deadline) async throws(ClusterError) -> Keys? in
+            Self.usable(try await self.source.linkKeys(deadline: deadline))
+        }
+        return keys ?? [:]
     }
 
     /// Replaces stale keys, or throws.

@@ -30,7 +30,7 @@ final class PasswordSessions: Sendable {
     private static let maxEntries = 10_000
 
     /// Maps a hash of the credentials, salted per process, to a session token.
-    let known: TTLCache<[UInt8], String, Refusal>
+    let known: TTLCache<[UInt8], String, any Error>
     private let salt: [UInt8]
     private let delays = Mutex(GuessThrottle<Source>())
 
@@ -49,7 +49,7 @@ final class PasswordSessions: Sendable {
     /// Admits a lookup. A miss counts as a wrong guess until `verified` is called.
     ///
     /// - Throws: 429 if the source has to wait, whether its password is right or not.
-    func admit(_ key: [UInt8], from source: Source, now: Instant) throws(Refusal) {
+    func admit(_ key: [UInt8], from source: Source, now: Instant) throws {
         let wait = self.delays.withLock { delays -> Duration? in
             if let wait = delays.wait(for: source, free: Self.freeGuesses, now: now) { return wait }
             if !self.known.contains(key, at: now) {
@@ -58,7 +58,7 @@ final class PasswordSessions: Sendable {
             return nil
         }
         guard let wait else { return }
-        throw .tooManyPasswords(waitSeconds: UInt64(clamping: wait.components.seconds + 1))
+        throw Refusal.tooManyPasswords(waitSeconds: UInt64(clamping: wait.components.seconds + 1))
     }
 
     func verified(_ key: [UInt8], from source: Source) {
@@ -76,7 +76,7 @@ extension UserAuthenticator {
     ///   many attempts.
     package func user(
         withBasicAuth exchange: APIExchange, label: String
-    ) async throws(Refusal) -> SignedInUser? {
+    ) async throws -> SignedInUser? {
         guard let credentials = Self.credentials(of: exchange.head) else {
             return try await self.user(asking: exchange, deadline: exchange.deadline)
         }
@@ -92,7 +92,7 @@ extension UserAuthenticator {
     package func user(
         named name: String, password: String, label: String, for exchange: APIExchange,
         deadline: Instant
-    ) async throws(Refusal) -> SignedInUser? {
+    ) async throws -> SignedInUser? {
         guard BearerToken(password) == nil else {
             let found = try await self.user(withToken: password, for: exchange, deadline: deadline)
             if found == nil {
@@ -125,11 +125,11 @@ extension UserAuthenticator {
     private func user(
         named name: String, password: String, label: String, address: String, bypassCache: Bool,
         deadline: Instant
-    ) async throws(Refusal) -> SignedInUser? {
+    ) async throws -> SignedInUser? {
         let login = EmailAddress(name)?.text ?? UserName(name.lowercased())?.text ?? ""
         let source = PasswordSessions.Source(login: login, network: ClientNetwork(address))
         let key = self.byPassword.key(of: password, from: source)
-        do throws(Refusal) {
+        do {
             try self.byPassword.admit(key, from: source, now: self.environment.now)
         } catch {
             self.failures.note(.throttled, from: address)
@@ -139,7 +139,7 @@ extension UserAuthenticator {
         for _ in 0..<2 {
             let token = try await self.byPassword.known.value(
                 key, in: self.environment, deadline: deadline
-            ) { () async throws(Refusal) -> String? in
+            ) {
                 var signIn = SignIn(name: name, password: password, label: label, address: address)
                 signIn.lifetimeSeconds = PasswordSessions.sessionSeconds
                 signIn.scope = .allFiles

@@ -13,22 +13,18 @@ extension UserAuthenticator {
     /// - Throws: As `signIn` does.
     package func approve(
         _ login: TokenHash, with credentials: SignIn, deadline: Instant
-    ) async throws(Refusal) -> Bool {
+    ) async throws -> Bool {
         var pending = credentials
         pending.lifetimeSeconds = LoginApproval.lifetimeSeconds
         let account = try await self.directory.account(pending.name, deadline: deadline)
         let user = try await self.verify(
             pending, of: account, for: .pendingSession, login, deadline: deadline)
-        do throws(ClusterError) {
-            let approve = ApproveLogin(login, by: user)
-            return try await self.cluster.submit(approve, deadline: deadline) == .loginApproved
-        } catch { throw Refusal(of: error) }
+        let approve = ApproveLogin(login, by: user)
+        return try await self.cluster.submit(approve, deadline: deadline) == .loginApproved
     }
 
     /// Returns the user who approved a sign-in, or `nil` if nobody has.
-    package func approver(
-        of login: TokenHash, deadline: Instant
-    ) async throws(Refusal) -> UserName? {
+    package func approver(of login: TokenHash, deadline: Instant) async throws -> UserName? {
         try await self.directory.find(LoginApprovalQuery(login), deadline: deadline)?.user
     }
 
@@ -36,14 +32,12 @@ extension UserAuthenticator {
     /// first success.
     package func claim(
         _ login: TokenHash, deadline: Instant
-    ) async throws(Refusal) -> (user: UserName, token: String)? {
+    ) async throws -> (user: UserName, token: String)? {
         guard let user = try await self.approver(of: login, deadline: deadline) else { return nil }
         let token = self.makeToken(for: user)
         let claim = ClaimUserSession(
             login, of: user, token: TokenHash(of: token), lifetimeSeconds: Self.lifetimeSeconds)
-        do throws(ClusterError) {
-            let outcome = try await self.cluster.submit(claim, deadline: deadline)
-            return outcome == .sessionClaimed ? (user, token) : nil
-        } catch { throw Refusal(of: error) }
+        let outcome = try await self.cluster.submit(claim, deadline: deadline)
+        return outcome == .sessionClaimed ? (user, token) : nil
     }
 }

@@ -16,7 +16,7 @@ package final class UserAuthenticator: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
     private let passwords: PasswordHashing
-    private let known: TTLCache<[UInt8], SignedInUser, Refusal>
+    private let known: TTLCache<[UInt8], SignedInUser, any Error>
     let byPassword: PasswordSessions
     let failures: FailedSignIns
     package let directory: UserDirectory
@@ -53,7 +53,7 @@ package final class UserAuthenticator: Sendable {
     ///   403. The caller must then limit what they do.
     package func user(
         asking exchange: APIExchange, allowsSetup: Bool = false, deadline: Instant
-    ) async throws(Refusal) -> SignedInUser? {
+    ) async throws -> SignedInUser? {
         guard let text = Self.token(of: exchange) else { return nil }
         return try await self.user(
             withToken: text, for: exchange, allowsSetup: allowsSetup, deadline: deadline)
@@ -63,7 +63,7 @@ package final class UserAuthenticator: Sendable {
     package func user(
         withToken text: String, for exchange: APIExchange, allowsSetup: Bool = false,
         deadline: Instant
-    ) async throws(Refusal) -> SignedInUser? {
+    ) async throws -> SignedInUser? {
         guard let secret = BearerToken(text), secret.kind == .session else { return nil }
         return try await self.user(
             withSession: TokenHash(of: text), in: secret.slot, for: exchange,
@@ -77,7 +77,7 @@ package final class UserAuthenticator: Sendable {
     package func user(
         withSession token: TokenHash, in slot: Slot, for exchange: APIExchange,
         allowsSetup: Bool = false, deadline: Instant
-    ) async throws(Refusal) -> SignedInUser? {
+    ) async throws -> SignedInUser? {
         // A revocation may be what woke the request, and the cache wouldn't show it yet.
         let found = try await self.session(
             token, in: slot, bypassCache: exchange.hasWaited, deadline: deadline)
@@ -109,10 +109,10 @@ package final class UserAuthenticator: Sendable {
 
     func session(
         _ token: TokenHash, in slot: Slot, bypassCache: Bool = false, deadline: Instant
-    ) async throws(Refusal) -> SignedInUser? {
+    ) async throws -> SignedInUser? {
         try await self.known.value(
             token.sha256, in: self.environment, deadline: deadline, bypassCache: bypassCache
-        ) { () async throws(Refusal) -> SignedInUser? in
+        ) {
             guard
                 var found = try await self.directory.find(
                     UserSessionQuery(token, in: slot), deadline: deadline)
@@ -130,7 +130,7 @@ package final class UserAuthenticator: Sendable {
     /// Returns whether a request's session may take sensitive actions without the password.
     package func isRecentlyAuthenticated(
         _ session: UserSession, of exchange: APIExchange, deadline: Instant
-    ) async throws(Refusal) -> Bool {
+    ) async throws -> Bool {
         if session.isRecentlyAuthenticated(at: self.cluster.clock.time) { return true }
         // The user may have just reauthenticated, at any edge.
         self.forget(session.token)
@@ -156,7 +156,7 @@ package final class UserAuthenticator: Sendable {
     /// Authenticates an S3 request by a bearer token. Returns `nil` if it has none.
     ///
     /// - Throws: 403 if the session is invalid or scoped.
-    package func requester(_ exchange: APIExchange) async throws(Refusal) -> Requester? {
+    package func requester(_ exchange: APIExchange) async throws -> Requester? {
         guard let header = exchange.head.headers.text("authorization"),
             header.lowercased().hasPrefix("bearer ")
         else { return nil }
@@ -256,7 +256,7 @@ package final class UserAuthenticator: Sendable {
     /// Verifies a password, and creates or reauthenticates a session.
     ///
     /// - Throws: 401 if the password is wrong or a code is needed, or 429 after too many attempts.
-    package func signIn(_ wanted: SignIn, deadline: Instant) async throws(Refusal) -> NewSession {
+    package func signIn(_ wanted: SignIn, deadline: Instant) async throws -> NewSession {
         let account = try await self.directory.account(wanted.name, deadline: deadline)
         // An invalid name gets no token, and `verify` refuses it.
         let token = wanted.existingToken ?? account.map { self.makeToken(for: $0.name) } ?? ""
@@ -270,15 +270,13 @@ package final class UserAuthenticator: Sendable {
     /// Creates a session for files only, for the user of `parent`.
     package func derive(
         from parent: UserSession, origin: RequestOrigin, deadline: Instant
-    ) async throws(Refusal) -> NewSession {
+    ) async throws -> NewSession {
         let token = self.makeToken(for: parent.user)
         let command = DeriveUserSession(
             TokenHash(of: token), from: parent.token, of: parent.user, origin: origin)
-        do throws(ClusterError) {
-            if try await self.cluster.submit(command, deadline: deadline) == .signedIn {
-                return NewSession(token: token, name: command.token, user: parent.user)
-            }
-        } catch { throw Refusal(of: error) }
+        if try await self.cluster.submit(command, deadline: deadline) == .signedIn {
+            return NewSession(token: token, name: command.token, user: parent.user)
+        }
         throw Refusal(.protocolSpecific, status: .unauthorized, "The session was revoked")
     }
 
@@ -291,7 +289,7 @@ package final class UserAuthenticator: Sendable {
     func verify(
         _ wanted: SignIn, of found: UserDirectory.Account?, for purpose: SignInPurpose,
         _ session: TokenHash, deadline: Instant
-    ) async throws(Refusal) -> UserName {
+    ) async throws -> UserName {
         // Hash even for unknown users, so that timing doesn't reveal which exist.
         let (user, account) = (found?.name, found?.user)
         let record = account?.password
@@ -305,7 +303,7 @@ package final class UserAuthenticator: Sendable {
             let key = await self.passwords.key(
                 of: wanted.password, salt: salt, costBits: cost, from: wanted.address)
         else {
-            throw .tooManyPasswords(waitSeconds: Self.busyRetrySeconds)
+            throw Refusal.tooManyPasswords(waitSeconds: Self.busyRetrySeconds)
         }
         // For the same reason, unknown users go to the group too. Only invalid names stop here.
         guard let user else {
@@ -314,20 +312,17 @@ package final class UserAuthenticator: Sendable {
         }
         // Only a session without a scope can set up two-factor authentication.
         let policy = wanted.scope == nil ? nil : try await self.directory.policy(deadline: deadline)
-        let outcome: ClusterClient.SignIn
-        do throws(ClusterError) {
-            outcome = try await self.cluster.signIn(user, deadline: deadline) { group in
-                var request = SignInRequest(
-                    group: group, user: user, passwordKey: key, token: session,
-                    label: wanted.label, lifetimeSeconds: wanted.lifetimeSeconds,
-                    address: wanted.address)
-                request.code = wanted.code
-                request.scope = wanted.scope
-                request.purpose = purpose
-                request.requiresTwoFactor = policy?.requiresTwoFactor ?? false
-                return request
-            }
-        } catch { throw Refusal(of: error) }
+        let outcome = try await self.cluster.signIn(user, deadline: deadline) { group in
+            var request = SignInRequest(
+                group: group, user: user, passwordKey: key, token: session,
+                label: wanted.label, lifetimeSeconds: wanted.lifetimeSeconds,
+                address: wanted.address)
+            request.code = wanted.code
+            request.scope = wanted.scope
+            request.purpose = purpose
+            request.requiresTwoFactor = policy?.requiresTwoFactor ?? false
+            return request
+        }
         switch outcome {
         case .signedIn: return user
         case .wrongPassword:
@@ -340,7 +335,7 @@ package final class UserAuthenticator: Sendable {
         case .twoFactorRequired: throw Self.twoFactorRequired
         case .tooManyAttempts(let seconds):
             fail(.throttled)
-            throw .tooManyPasswords(waitSeconds: UInt64(seconds))
+            throw Refusal.tooManyPasswords(waitSeconds: UInt64(seconds))
         }
     }
 
@@ -360,15 +355,13 @@ package final class UserAuthenticator: Sendable {
     /// and the others within a second.
     package func revoke(
         _ session: TokenHash, of user: UserName, for exchange: APIExchange
-    ) async throws(Refusal) -> Bool {
-        do throws(ClusterError) {
-            // Sent even if the client has left, since it can't undo a later change.
-            let outcome = try await self.cluster.submit(
-                RevokeUserSession(session, of: user), deadline: exchange.deadline)
-            exchange.lease.noteWrite()
-            self.known.forget(session.sha256)
-            return outcome == .sessionRevoked
-        } catch { throw Refusal(of: error) }
+    ) async throws -> Bool {
+        // Sent even if the client has left, since it can't undo a later change.
+        let outcome = try await self.cluster.submit(
+            RevokeUserSession(session, of: user), deadline: exchange.deadline)
+        exchange.lease.noteWrite()
+        self.known.forget(session.sha256)
+        return outcome == .sessionRevoked
     }
 
     /// Evicts a session from this edge's cache after its user has changed. Other edges refresh
@@ -376,13 +369,7 @@ package final class UserAuthenticator: Sendable {
     package func forget(_ session: TokenHash) { self.known.forget(session.sha256) }
 
     /// Returns a user's active sessions.
-    package func sessions(
-        of user: UserName, deadline: Instant
-    ) async throws(Refusal) -> [UserSession] {
-        do throws(ClusterError) {
-            return try await self.cluster.query(
-                UserSessionsQuery(of: user), deadline: deadline
-            ).found ?? []
-        } catch { throw Refusal(of: error) }
+    package func sessions(of user: UserName, deadline: Instant) async throws -> [UserSession] {
+        try await self.cluster.query(UserSessionsQuery(of: user), deadline: deadline).found ?? []
     }
 }

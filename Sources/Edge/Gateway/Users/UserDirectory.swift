@@ -67,14 +67,12 @@ package final class UserDirectory: Sendable {
         self.cluster = cluster
     }
 
-    package func policy(deadline: Instant) async throws(Refusal) -> AccountPolicy {
-        do throws(ClusterError) {
-            return try await self.policies.valueOrStale(
-                .all, in: self.environment, deadline: deadline
-            ) { [cluster] (deadline) async throws(ClusterError) -> AccountPolicy? in
-                try await cluster.accountPolicy(deadline: deadline)
-            } ?? AccountPolicy()
-        } catch { throw Refusal(of: error) }
+    package func policy(deadline: Instant) async throws -> AccountPolicy {
+        try await self.policies.valueOrStale(
+            .all, in: self.environment, deadline: deadline
+        ) { [cluster] (deadline) async throws(ClusterError) -> AccountPolicy? in
+            try await cluster.accountPolicy(deadline: deadline)
+        } ?? AccountPolicy()
     }
 
     /// Evicts the policy from this edge's cache after it has changed.
@@ -82,7 +80,7 @@ package final class UserDirectory: Sendable {
 
     /// Looks up a username or confirmed email address, ignoring case. Returns `nil` if the text
     /// can be neither.
-    func account(_ login: String, deadline: Instant) async throws(Refusal) -> Account? {
+    func account(_ login: String, deadline: Instant) async throws -> Account? {
         guard let address = EmailAddress(login) else {
             guard let name = UserName(login.lowercased()) else { return nil }
             let user = try await self.find(UserQuery(name), deadline: deadline)
@@ -105,9 +103,7 @@ package final class UserDirectory: Sendable {
     }
 
     /// Returns the user who has a confirmed email address, if any.
-    package func user(
-        with address: EmailAddress, deadline: Instant
-    ) async throws(Refusal) -> UserName? {
+    package func user(with address: EmailAddress, deadline: Instant) async throws -> UserName? {
         try await self.account(address.text, deadline: deadline)?.user?.name
     }
 
@@ -116,7 +112,7 @@ package final class UserDirectory: Sendable {
     /// caller's own teams.
     package func search(
         _ text: String, by caller: SignedInUser, deadline: Instant
-    ) async throws(Refusal) -> (exact: Entry?, others: [Entry]) {
+    ) async throws -> (exact: Entry?, others: [Entry]) {
         let policy = try await self.policy(deadline: deadline)
         let seesAll =
             policy.hasDirectory || caller.actsAsAdministrator(at: self.cluster.clock.time)
@@ -137,7 +133,7 @@ package final class UserDirectory: Sendable {
     }
 
     /// Bypasses the cache, so that a new user can be found at once.
-    private func entry(_ text: String, deadline: Instant) async throws(Refusal) -> Entry? {
+    private func entry(_ text: String, deadline: Instant) async throws -> Entry? {
         guard let account = try await self.account(text, deadline: deadline) else { return nil }
         if let user = account.user { return user.isDisabled ? nil : Entry(user) }
         guard let name = UserName(text.lowercased()) else { return nil }
@@ -162,10 +158,8 @@ package final class UserDirectory: Sendable {
         } catch { return [] }
     }
 
-    func find<Q: Query>(_ query: Q, deadline: Instant) async throws(Refusal) -> Q.Answer? {
-        do throws(ClusterError) {
-            return try await self.cluster.query(query, deadline: deadline).found
-        } catch { throw Refusal(of: error) }
+    func find<Q: Query>(_ query: Q, deadline: Instant) async throws -> Q.Answer? {
+        try await self.cluster.query(query, deadline: deadline).found
     }
 
     /// Folds a text, and splits it at spaces and ASCII punctuation.

@@ -11,7 +11,7 @@ enum PreviewOperations {
     private static let paths = [Self.path, Self.path + ".png"]
 
     /// Serves a preview request. Returns `false` for any other request.
-    static func handle(_ request: DAVRequest) async throws(DAVProblem) -> Bool {
+    static func handle(_ request: DAVRequest) async throws -> Bool {
         guard request.head.method == .get,
             self.paths.contains(String(decoding: request.head.path, as: UTF8.self))
         else { return false }
@@ -20,32 +20,28 @@ enum PreviewOperations {
         let (subject, exchange) = (request.subject, request.exchange)
         let pixels = ["x", "y"].compactMap { form[$0].flatMap { Int($0) } }.max() ?? 0
         let size = ThumbnailSize.allCases.first { $0.pixels >= pixels } ?? .large
-        let thumbnail = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.thumbnail(
-                of: path, size: size, in: drive, for: subject, on: exchange.loop,
-                deadline: exchange.deadline)
-        }
+        let thumbnail = try await request.drives.thumbnail(
+            of: path, size: size, in: drive, for: subject, on: exchange.loop,
+            deadline: exchange.deadline)
         guard let thumbnail else {
             throw DAVProblem(.notFound, "No preview is available for this file")
         }
         var response = ObjectResponse()
         response.overrides = [("cache-control", "private, no-cache")]
-        try await mappingErrors { () throws(Refusal) in
-            try await response.serve(thumbnail, in: drive, of: request.drives.objects, to: exchange)
-        }
+        try await response.serve(thumbnail, in: drive, of: request.drives.objects, to: exchange)
         return true
     }
 
     private static func file(
         _ form: RequestParameters, _ request: DAVRequest
-    ) async throws(DAVProblem) -> (ItemPath, BucketName) {
+    ) async throws -> (ItemPath, BucketName) {
         if let number = form["fileId"].flatMap({ UInt64($0) }) {
             let item = try await request.item(ofSyncID: number)
             return (ItemPath(from: item.number), item.drive)
         }
-        guard let file = form["file"] else { throw .malformed("fileId is missing") }
+        guard let file = form["file"] else { throw DAVProblem.malformed("fileId is missing") }
         let place = try await request.locate(inTree: file)
-        guard case .item(let drive, let path) = place.place else { throw .notFound }
+        guard case .item(let drive, let path) = place.place else { throw DAVProblem.notFound }
         return (path, drive)
     }
 }

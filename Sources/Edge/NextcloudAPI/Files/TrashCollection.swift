@@ -17,7 +17,7 @@ struct TrashCollection {
     /// The percent-encoded path of the collection.
     let base: String
 
-    func respond(_ names: [String]) async throws(DAVProblem) {
+    func respond(_ names: [String]) async throws {
         switch (self.request.head.method.description, names.count) {
         case ("PROPFIND", 1): try await self.list()
         case ("PROPFIND", _): try await self.listFolder(names)
@@ -32,26 +32,24 @@ struct TrashCollection {
             guard let target, target.path.starts(with: (self.base + "/restore/").utf8) else {
                 throw DAVProblem(.forbidden, "To restore an item, move it to \(self.base)/restore")
             }
-            let place = try await mappingErrors { () throws(DriveError) in
-                try await self.request.drives.restore(
-                    item, by: self.request.subject, deadline: self.request.deadline)
-            }
+            let place = try await self.request.drives.restore(
+                item, by: self.request.subject, deadline: self.request.deadline)
             await FileMethods.respond(place, in: item.drive, isNew: true, self.request)
         default: throw DAVProblem(Refusal.methodNotAllowed(but: "PROPFIND, MOVE, DELETE"))
         }
     }
 
     /// Returns the item that an entry's name refers to.
-    private func item(_ name: String) async throws(DAVProblem) -> DriveItem {
+    private func item(_ name: String) async throws -> DriveItem {
         guard let mark = name.utf8.lastIndex(of: UInt8(ascii: "d")),
             let number = UInt64(name[name.index(after: mark)...])
-        else { throw .notFound }
+        else { throw DAVProblem.notFound }
         return try await self.request.item(ofSyncID: number)
     }
 
     // MARK: Listing
 
-    private func list() async throws(DAVProblem) {
+    private func list() async throws {
         let wanted = try PropertySelection(try await self.request.document())
         var response = MultiStatus()
         let top = self.base + "/trash/"
@@ -64,12 +62,11 @@ struct TrashCollection {
         var drives = ([self.request.user.drive] + shared)[...]
         var after: TrashPosition?
         var count = 0
-        try await self.request.respond(response) { (response) async throws(DAVProblem) in
+        try await self.request.respond(response) { response in
             guard let drive = drives.first else { return false }
             let query = TrashQuery(of: drive, for: self.request.subject, after: after)
-            let page = try await mappingErrors { () throws(DriveError) in
-                try await self.request.drives.query(query, deadline: self.request.exchange.deadline)
-            }
+            let page = try await self.request.drives.query(
+                query, deadline: self.request.exchange.deadline)
             for item in page.items {
                 self.describe(item, in: drive, mounts, at: top, wanted, &response)
             }
@@ -103,7 +100,7 @@ struct TrashCollection {
     }
 
     /// Lists the contents of a deleted folder.
-    private func listFolder(_ names: [String]) async throws(DAVProblem) {
+    private func listFolder(_ names: [String]) async throws {
         let wanted = try PropertySelection(try await self.request.document())
         let item = try await self.item(names[1])
         let below = names.dropFirst(2).compactMap { ItemName($0) }
@@ -111,10 +108,12 @@ struct TrashCollection {
         let drive = self.request.drive(item.drive)
         var after: [UInt8]?
         var hasMore = true
-        try await self.request.respond(MultiStatus()) { (response) async throws(DAVProblem) in
+        try await self.request.respond(MultiStatus()) { response in
             guard hasMore else { return false }
             let page = try await drive.page(of: ItemPath(from: item.number, below), after: after)
-            guard !page.folder.isPresent, below.count == names.count - 2 else { throw .notFound }
+            guard !page.folder.isPresent, below.count == names.count - 2 else {
+                throw DAVProblem.notFound
+            }
             if after == nil {
                 let id = self.request.syncID(of: page.folder.item, in: item.drive)
                 wanted.describe(
@@ -155,12 +154,9 @@ struct TrashCollection {
     // MARK: Permanent deletion
 
     /// Empties the trash of the user's own drive only.
-    private func empty() async throws(DAVProblem) {
-        try await mappingErrors { () throws(DriveError) in
-            try await self.request.drives.emptyTrash(
-                of: self.request.user.drive, by: self.request.subject,
-                deadline: self.request.deadline)
-        }
+    private func empty() async throws {
+        try await self.request.drives.emptyTrash(
+            of: self.request.user.drive, by: self.request.subject, deadline: self.request.deadline)
         await self.request.respond(.noContent)
     }
 }

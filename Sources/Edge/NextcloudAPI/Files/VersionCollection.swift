@@ -13,14 +13,14 @@ struct VersionCollection {
     /// The percent-encoded path of the collection.
     let base: String
 
-    func respond(_ names: [String]) async throws(DAVProblem) {
-        guard names.count > 1, let number = UInt64(names[1]) else { throw .notFound }
+    func respond(_ names: [String]) async throws {
+        guard names.count > 1, let number = UInt64(names[1]) else { throw DAVProblem.notFound }
         let item = try await self.request.item(ofSyncID: number)
         guard names.count > 2 else {
             guard self.request.head.method == Method("PROPFIND") else { throw Self.notAllowed }
             return try await self.list(item, as: names[1])
         }
-        guard let version = UInt128(names[2]).map(VersionID.init) else { throw .notFound }
+        guard let version = UInt128(names[2]).map(VersionID.init) else { throw DAVProblem.notFound }
         switch self.request.head.method.description {
         case "GET", "HEAD": try await self.get(version, of: item)
         case "MOVE": try await self.restore(version, of: item)
@@ -31,18 +31,15 @@ struct VersionCollection {
     private static let notAllowed = DAVProblem(
         Refusal.methodNotAllowed(but: "PROPFIND, GET, HEAD, MOVE"))
 
-    private func list(_ item: DriveItem, as name: String) async throws(DAVProblem) {
+    private func list(_ item: DriveItem, as name: String) async throws {
         let wanted = try PropertySelection(try await self.request.document())
         let query = FileVersionsQuery(
             of: ItemPath(from: item.number), in: item.drive, for: self.request.subject)
-        let versions = try await mappingErrors { () throws(DriveError) in
-            try await self.request.drives.all(query, deadline: self.request.deadline)
-        }
-        let fileName = try await mappingErrors { () throws(DriveError) in
-            try await self.request.drives.find(
-                ItemPath(from: item.number), in: item.drive, for: self.request.subject,
-                deadline: self.request.deadline)
-        }.item.name
+        let versions = try await self.request.drives.all(query, deadline: self.request.deadline)
+        let fileName = try await self.request.drives.find(
+            ItemPath(from: item.number), in: item.drive, for: self.request.subject,
+            deadline: self.request.deadline
+        ).item.name
         var response = MultiStatus()
         let top = "\(self.base)/versions/\(name)/"
         wanted.describe([.resourceType(isFolder: true)], at: top, in: &response)
@@ -62,21 +59,17 @@ struct VersionCollection {
         try await self.request.respond(response)
     }
 
-    private func get(_ version: VersionID, of item: DriveItem) async throws(DAVProblem) {
-        let found = try await mappingErrors { () throws(DriveError) in
-            try await self.request.drives.find(
-                ItemPath(from: item.number), version: version, in: item.drive,
-                for: self.request.subject, withBytes: true, deadline: self.request.deadline)
-        }
-        try await mappingErrors { () throws(Refusal) in
-            try await FileResponse.serve(
-                found, in: item.drive, for: self.request.subject, of: self.request.drives,
-                to: self.request.exchange, isDownload: true)
-        }
+    private func get(_ version: VersionID, of item: DriveItem) async throws {
+        let found = try await self.request.drives.find(
+            ItemPath(from: item.number), version: version, in: item.drive,
+            for: self.request.subject, withBytes: true, deadline: self.request.deadline)
+        try await FileResponse.serve(
+            found, in: item.drive, for: self.request.subject, of: self.request.drives,
+            to: self.request.exchange, isDownload: true)
     }
 
     /// Restores a version. The current content is kept as another version.
-    private func restore(_ version: VersionID, of item: DriveItem) async throws(DAVProblem) {
+    private func restore(_ version: VersionID, of item: DriveItem) async throws {
         let path = ItemPath(from: item.number)
         try await self.request.drive(item.drive).copyFile(path, version: version, to: path)
         await self.request.respond(.noContent)

@@ -22,7 +22,7 @@ struct LoginOperations {
     let environment: any Environment
 
     /// Serves a login request. Returns `false` for any other request.
-    func handle(_ exchange: APIExchange) async throws(DAVProblem) -> Bool {
+    func handle(_ exchange: APIExchange) async throws -> Bool {
         let path = String(decoding: exchange.head.path, as: UTF8.self)
         guard path.hasPrefix(Self.path) else { return false }
         let words = path.dropFirst(Self.path.utf8.count).splitBytes(separator: "/").map(String.init)
@@ -57,31 +57,27 @@ struct LoginOperations {
             ])
     }
 
-    private func approve(_ exchange: APIExchange, _ pageToken: String) async throws(DAVProblem) {
+    private func approve(_ exchange: APIExchange, _ pageToken: String) async throws {
         let expired = DAVProblem(.notFound, "This sign-in has expired. Start again from the app")
         guard let flow = LoginFlow(pageToken: pageToken),
             flow.isOpen(at: self.environment.wallClock)
         else { throw expired }
-        let approver = try await mappingErrors { () throws(Refusal) in
-            try await self.users.approver(of: flow.id, deadline: exchange.deadline)
-        }
+        let approver = try await self.users.approver(of: flow.id, deadline: exchange.deadline)
         guard approver == nil else { throw expired }
         let isRemote = !flow.isStarted(from: exchange.clientAddress)
-        try await self.show(exchange, for: flow.app, isRemote: isRemote) { signIn throws(Refusal) in
+        try await self.show(exchange, for: flow.app, isRemote: isRemote) { signIn in
             guard try await self.users.approve(flow.id, with: signIn, deadline: exchange.deadline)
-            else { throw expired.refusal }
+            else { throw expired }
             await Self.respond(exchange, LoginPage.done)
         }
     }
 
-    private func poll(_ exchange: APIExchange) async throws(DAVProblem) {
+    private func poll(_ exchange: APIExchange) async throws {
         let token = try await RequestParameters(exchange)["token"] ?? ""
         guard let flow = LoginFlow(pollToken: token, from: exchange.clientAddress) else {
             return await OCSOperations.respond(exchange, [], .notFound)
         }
-        let session = try await mappingErrors { () throws(Refusal) in
-            try await self.users.claim(flow.id, deadline: exchange.deadline)
-        }
+        let session = try await self.users.claim(flow.id, deadline: exchange.deadline)
         guard let session else { return await OCSOperations.respond(exchange, [], .notFound) }
         await OCSOperations.respond(
             exchange,
@@ -93,9 +89,9 @@ struct LoginOperations {
 
     // MARK: Apps with an embedded browser (version 1)
 
-    private func redirect(_ exchange: APIExchange) async throws(DAVProblem) {
+    private func redirect(_ exchange: APIExchange) async throws {
         try await self.show(exchange, for: Self.app(of: exchange), isRemote: false) {
-            signIn throws(Refusal) in
+            signIn in
             let new = try await self.users.signIn(signIn, deadline: exchange.deadline)
             var headers = exchange.makeHeaders()
             let login = "server:\(exchange.url(of: ""))&user:\(new.user)&password:\(new.token)"
@@ -112,8 +108,8 @@ struct LoginOperations {
     /// - Parameter isRemote: Whether the app's address differs from the browser's.
     private func show(
         _ exchange: APIExchange, for app: LoginApp, isRemote: Bool,
-        submit: (UserAuthenticator.SignIn) async throws(Refusal) -> Void
-    ) async throws(DAVProblem) {
+        submit: (UserAuthenticator.SignIn) async throws -> Void
+    ) async throws {
         guard exchange.head.method == .post else {
             return await Self.respond(exchange, LoginPage.form(for: app, isRemote: isRemote))
         }
@@ -123,10 +119,11 @@ struct LoginOperations {
             address: exchange.clientAddress)
         signIn.code = form["code"]
         signIn.scope = .allFiles
-        do throws(Refusal) { try await submit(signIn) } catch {
-            guard error.status.rawValue < 500 else { throw DAVProblem(error) }
-            let page = LoginPage.form(for: app, isRemote: isRemote, problem: error.message)
-            await Self.respond(exchange, page, error.status)
+        do { try await submit(signIn) } catch {
+            let refusal = Refusal(of: error)
+            guard refusal.status.rawValue < 500 else { throw error }
+            let page = LoginPage.form(for: app, isRemote: isRemote, problem: refusal.message)
+            await Self.respond(exchange, page, refusal.status)
         }
     }
 

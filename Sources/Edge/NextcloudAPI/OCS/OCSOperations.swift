@@ -35,21 +35,20 @@ enum OCSOperations {
     }
 
     /// Serves a request below `/ocs/`. Returns `false` for any other request.
-    static func handle(
-        _ request: DAVRequest, _ api: NextcloudAPI
-    ) async throws(DAVProblem) -> Bool {
+    static func handle(_ request: DAVRequest, _ api: NextcloudAPI) async throws -> Bool {
         let path = String(decoding: request.head.path, as: UTF8.self)
         let words = path.splitBytes(separator: "/").map(String.init)
         guard words.first == "ocs" else { return false }
         let isV2 = words.dropFirst().first == "v2.php"
         var (status, message) = (Status.ok, "OK")
         var data: JSONValue = []
-        do throws(DAVProblem) {
+        do {
             data = try await self.call(Array(words.dropFirst(2)), request, api)
         } catch {
-            if error == .unknownEndpoint { api.unknown.note(request.head) }
-            guard error.status.rawValue < 500 else { throw error }
-            (status, message) = (error.status, error.message)
+            let problem = DAVProblem(of: error)
+            if problem == .unknownEndpoint { api.unknown.note(request.head) }
+            guard problem.status.rawValue < 500 else { throw error }
+            (status, message) = (problem.status, problem.message)
         }
         // OCS v1 always responds with HTTP 200, and has its own status codes.
         let code =
@@ -79,21 +78,21 @@ enum OCSOperations {
 
     private static func call(
         _ words: [String], _ request: DAVRequest, _ api: NextcloudAPI
-    ) async throws(DAVProblem) -> JSONValue {
+    ) async throws -> JSONValue {
         switch (request.head.method.description, words.joined(separator: "/")) {
         case ("GET", "cloud/capabilities"): return self.capabilities(for: request.exchange)
         case ("GET", "cloud/user"): return try await self.user(request)
         case ("DELETE", "core/apppassword"):
-            _ = try await mappingErrors { () throws(Refusal) in
-                try await api.dav.users.revoke(
-                    request.signedIn.session.token, of: request.user, for: request.exchange)
-            }
+            _ = try await api.dav.users.revoke(
+                request.signedIn.session.token, of: request.user, for: request.exchange)
             return []
         case ("GET", "config"): return ["version": "1.7", "website": "Holdfast", "ssl": "false"]
         case ("GET", _) where words.starts(with: ["search", "providers"]):
             return try await SearchMethods.call(words.dropFirst(2), request)
         default:
-            guard words.starts(with: OCSShareOperations.prefix) else { throw .unknownEndpoint }
+            guard words.starts(with: OCSShareOperations.prefix) else {
+                throw DAVProblem.unknownEndpoint
+            }
             return try await OCSShareOperations(request, api.dav.users.directory).call(
                 Array(words.dropFirst(OCSShareOperations.prefix.count)))
         }
@@ -134,7 +133,7 @@ enum OCSOperations {
         ]
     }
 
-    private static func user(_ request: DAVRequest) async throws(DAVProblem) -> JSONValue {
+    private static func user(_ request: DAVRequest) async throws -> JSONValue {
         let use = try await request.drive(request.user.drive).usage()
         let used = use.root.bytes + use.row.reservedBytes
         var quota: [JSONValue.Member] = [.init("used", .integer(used))]

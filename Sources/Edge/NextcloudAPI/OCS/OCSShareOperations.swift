@@ -57,7 +57,7 @@ struct OCSShareOperations {
         self.directory = directory
     }
 
-    func call(_ words: [String]) async throws(DAVProblem) -> JSONValue {
+    func call(_ words: [String]) async throws -> JSONValue {
         let form = try await RequestParameters(self.request.exchange)
         switch (self.request.head.method.description, words.first, words.count) {
         case ("GET", "sharees", 1): return try await self.recipients(form["search"] ?? "")
@@ -69,21 +69,19 @@ struct OCSShareOperations {
         case ("DELETE", "shares", 2):
             try await self.delete(try await self.share(words[1]))
             return []
-        default: throw .unknownEndpoint
+        default: throw DAVProblem.unknownEndpoint
         }
     }
 
     private func withDrives<Value>(
         _ call: (DriveAccess, Subject, Instant) async throws(DriveError) -> Value
-    ) async throws(DAVProblem) -> Value {
-        try await mappingErrors { () throws(DriveError) in
-            try await call(self.request.drives, self.request.subject, self.request.deadline)
-        }
+    ) async throws -> Value {
+        try await call(self.request.drives, self.request.subject, self.request.deadline)
     }
 
     // MARK: Listing
 
-    private func list(_ form: RequestParameters) async throws(DAVProblem) -> JSONValue {
+    private func list(_ form: RequestParameters) async throws -> JSONValue {
         if form["shared_with_me"] == "true" {
             let mounts = try await FoundMounts(self.request).present
             return .array(mounts.filter { $0.mount.origin != .teamDrive }.map(self.describe))
@@ -104,7 +102,7 @@ struct OCSShareOperations {
     }
 
     /// Describes shares of one drive, with the URLs of their links. This is audited.
-    private func reveal(_ shares: [Share]) async throws(DAVProblem) -> [JSONValue] {
+    private func reveal(_ shares: [Share]) async throws -> [JSONValue] {
         var links: [(link: DriveLink, item: Item)] = []
         for case .link(let link, let place) in shares { links.append((link, place.item)) }
         guard let drive = links.first?.link.item.drive else {
@@ -116,16 +114,14 @@ struct OCSShareOperations {
         return shares.map { self.describe($0, secrets: secrets) }
     }
 
-    private func place(_ path: String) async throws(DAVProblem) -> (LocatedItem, BucketName) {
+    private func place(_ path: String) async throws -> (LocatedItem, BucketName) {
         let target = try await self.request.target(
             try await self.request.locate(inTree: path), withFolder: false)
-        guard let place = target.place else { throw .notFound }
+        guard let place = target.place else { throw DAVProblem.notFound }
         return (place, target.drive)
     }
 
-    private func shares(
-        of place: LocatedItem, in drive: BucketName
-    ) async throws(DAVProblem) -> [Share] {
+    private func shares(of place: LocatedItem, in drive: BucketName) async throws -> [Share] {
         let path = ItemPath(from: place.item.number)
         let grants = try await self.withDrives { drives, subject, deadline throws(DriveError) in
             try await drives.all(
@@ -140,7 +136,7 @@ struct OCSShareOperations {
     }
 
     /// Returns all shares in the user's own drive.
-    private func all() async throws(DAVProblem) -> [Share] {
+    private func all() async throws -> [Share] {
         let own = self.own
         let grants = try await self.withDrives { drives, subject, deadline throws(DriveError) in
             try await drives.all(GrantsQuery(on: nil, in: own, for: subject), deadline: deadline)
@@ -156,7 +152,7 @@ struct OCSShareOperations {
         return shares
     }
 
-    private func share(_ id: String) async throws(DAVProblem) -> Share {
+    private func share(_ id: String) async throws -> Share {
         let number = UInt64(id)
         if let share = try await self.all().first(where: { $0.id == number }) { return share }
         for found in try await FoundMounts(self.request).present where found.place.role == .manager
@@ -169,10 +165,10 @@ struct OCSShareOperations {
 
     // MARK: Changes
 
-    private func create(_ form: RequestParameters) async throws(DAVProblem) -> JSONValue {
-        guard let path = form["path"] else { throw .malformed("path is missing") }
+    private func create(_ form: RequestParameters) async throws -> JSONValue {
+        guard let path = form["path"] else { throw DAVProblem.malformed("path is missing") }
         guard let kind = form["shareType"].flatMap({ UInt64($0) }).flatMap(Kind.init) else {
-            throw .malformed("shareType must be 0 (user), 1 (team) or 3 (link)")
+            throw DAVProblem.malformed("shareType must be 0 (user), 1 (team) or 3 (link)")
         }
         let (place, drive) = try await self.place(path)
         let role = try SharePermissions.role(in: form, on: place.item, isLink: kind == .link)
@@ -194,7 +190,7 @@ struct OCSShareOperations {
 
     private func createLink(
         to place: LocatedItem, in drive: BucketName, as role: DriveRole, _ form: RequestParameters
-    ) async throws(DAVProblem) -> JSONValue {
+    ) async throws -> JSONValue {
         var link = DriveAccess.NewLink(
             to: ItemPath(from: place.item.number), in: drive, by: self.request.subject)
         link.label = (form["label"] ?? form["note"] ?? "").prefix(
@@ -215,33 +211,31 @@ struct OCSShareOperations {
     }
 
     /// Returns the lifetime that `expireDate` implies, or `nil` if the link doesn't expire.
-    private func lifetimeSeconds(_ form: RequestParameters) throws(DAVProblem) -> UInt32? {
+    private func lifetimeSeconds(_ form: RequestParameters) throws -> UInt32? {
         guard let date = form["expireDate"] else { return nil }
         // The link is valid until the end of that day. The metadata group's clock may be slightly
         // ahead.
         guard let day = ISOTime.nanoseconds(of: date.prefix(10) + "T23:59:00Z") else {
-            throw .malformed("expireDate must be a date such as 2026-12-31")
+            throw DAVProblem.malformed("expireDate must be a date such as 2026-12-31")
         }
         let now = self.request.drives.environment.wallClock.milliseconds
         let seconds = (day / 1_000_000 - now) / 1_000
-        guard seconds > 0 else { throw .malformed("expireDate is in the past") }
+        guard seconds > 0 else { throw DAVProblem.malformed("expireDate is in the past") }
         return UInt32(clamping: seconds)
     }
 
     /// Returns when a grant expires, or `nil` if the form doesn't say.
-    private func expiry(_ form: RequestParameters) throws(DAVProblem) -> NewSetting<Timestamp>? {
+    private func expiry(_ form: RequestParameters) throws -> NewSetting<Timestamp>? {
         guard form.has("expireDate") else { return nil }
         let now = self.request.drives.environment.wallClock
         return NewSetting(try self.lifetimeSeconds(form).map { now + .seconds(Int64($0)) })
     }
 
-    private func change(_ share: Share, _ form: RequestParameters) async throws(DAVProblem)
-        -> JSONValue
-    {
+    private func change(_ share: Share, _ form: RequestParameters) async throws -> JSONValue {
         if case .link(let link, let place) = share {
             return try await self.change(link, to: place, form)
         }
-        guard case .grant(let grant, let drive) = share else { throw .notFound }
+        guard case .grant(let grant, let drive) = share else { throw DAVProblem.notFound }
         let role = try SharePermissions.role(in: form, on: grant.place.item, isLink: false)
         try await self.set(
             role ?? grant.grant.role, for: grant.recipient, on: grant.place, in: drive,
@@ -253,7 +247,7 @@ struct OCSShareOperations {
     /// Updates a link. Clients send only changed parameters, and an empty value to clear one.
     private func change(
         _ link: DriveLink, to place: LocatedItem, _ form: RequestParameters
-    ) async throws(DAVProblem) -> JSONValue {
+    ) async throws -> JSONValue {
         var changes = LinkChanges()
         if form.has("label") {
             changes.label = (form["label"] ?? "").prefix(bytes: CatalogLimits.userLabelBytes)
@@ -277,7 +271,7 @@ struct OCSShareOperations {
         throw DAVProblem(.notFound, "The link was just revoked")
     }
 
-    private func delete(_ share: Share) async throws(DAVProblem) {
+    private func delete(_ share: Share) async throws {
         switch share {
         case .grant(let grant, let drive):
             try await self.set(nil, for: grant.recipient, on: grant.place, in: drive)
@@ -286,40 +280,37 @@ struct OCSShareOperations {
                 drives, subject, deadline throws(DriveError) in
                 try await drives.revoke(link, by: subject, deadline: deadline)
             }
-            guard isRevoked else { throw .notFound }
+            guard isRevoked else { throw DAVProblem.notFound }
         }
     }
 
     private func set(
         _ role: DriveRole?, for name: UserName, on place: LocatedItem, in drive: BucketName,
         expires: NewSetting<Timestamp>? = nil
-    ) async throws(DAVProblem) {
+    ) async throws {
         try await self.request.drive(drive)
             .setRole(role, of: name, on: ItemPath(from: place.item.number), expires: expires)
     }
 
     // MARK: Recipients
 
-    private func isKnown(_ name: UserName, _ kind: Kind) async throws(DAVProblem) -> Bool {
-        do throws(DriveError) {
+    private func isKnown(_ name: UserName, _ kind: Kind) async throws -> Bool {
+        do throws {
             let (drives, deadline) = (self.request.drives, self.request.deadline)
             if kind == .team {
                 _ = try await drives.query(TeamQuery(name), deadline: deadline)
                 return true
             }
             return try await !drives.query(UserQuery(name), deadline: deadline).isRemoved
-        } catch {
-            guard error == .refused(.noSuchItem) else { throw DAVProblem(error) }
+        } catch DriveError.refused(.noSuchItem) {
             return false
         }
     }
 
     /// Searches the directory for recipients.
-    private func recipients(_ text: String) async throws(DAVProblem) -> JSONValue {
-        let found = try await mappingErrors { () throws(Refusal) in
-            try await self.directory.search(
-                text, by: self.request.signedIn, deadline: self.request.deadline)
-        }
+    private func recipients(_ text: String) async throws -> JSONValue {
+        let found = try await self.directory.search(
+            text, by: self.request.signedIn, deadline: self.request.deadline)
         func lists(_ entries: [UserDirectory.Entry]) -> [JSONValue.Member] {
             func list(_ kind: Kind) -> JSONValue {
                 .array(

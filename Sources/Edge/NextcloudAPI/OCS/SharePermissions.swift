@@ -26,9 +26,7 @@ enum SharePermissions {
     /// The role that a request to create or change a share asks for, or `nil` if it names none.
     ///
     /// - Throws: Status 400 if the request has a restriction that the share wouldn't enforce.
-    static func role(
-        in form: RequestParameters, on item: Item, isLink: Bool
-    ) throws(DAVProblem) -> DriveRole? {
+    static func role(in form: RequestParameters, on item: Item, isLink: Bool) throws -> DriveRole? {
         try self.rejectUnsupportedRestrictions(in: form, isLink: isLink)
         guard let text = form["permissions"] else {
             return isLink ? form["publicUpload"].map { $0 == "true" ? .editor : .viewer } : nil
@@ -41,7 +39,7 @@ enum SharePermissions {
         case self.create: return .uploader
         case relevant: return .editor
         default:
-            throw .malformed(
+            throw DAVProblem.malformed(
                 "These permissions aren't supported. Choose view only, upload only, or full editing"
             )
         }
@@ -49,18 +47,23 @@ enum SharePermissions {
 
     private static func rejectUnsupportedRestrictions(
         in form: RequestParameters, isLink: Bool
-    ) throws(DAVProblem) {
+    ) throws {
         func isOn(_ name: String) -> Bool { !["false", "0"].contains(form[name] ?? "false") }
         if isOn("hideDownload") || !self.allowsEverything(attributes: form["attributes"]) {
-            throw .malformed("A share can't prevent downloads")
+            throw DAVProblem.malformed("A share can't prevent downloads")
         }
-        if form.hasArray("attributes") { throw .malformed("Share attributes must be sent as JSON") }
-        if isOn("sendPasswordByTalk") { throw .malformed("Video verification isn't supported") }
+        if form.hasArray("attributes") {
+            throw DAVProblem.malformed("Share attributes must be sent as JSON")
+        }
+        if isOn("sendPasswordByTalk") {
+            throw DAVProblem.malformed("Video verification isn't supported")
+        }
         if isLink, form["shareWith"] != nil {
-            throw .malformed("A link can't be limited to one recipient. Share with the user")
+            throw DAVProblem.malformed(
+                "A link can't be limited to one recipient. Share with the user")
         }
         if !isLink, form["password"] != nil {
-            throw .malformed("Only links can have a password")
+            throw DAVProblem.malformed("Only links can have a password")
         }
     }
 

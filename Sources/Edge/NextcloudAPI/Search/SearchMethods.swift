@@ -18,13 +18,14 @@ enum SearchMethods {
     private static let maxEntries = 100
 
     /// Serves a `SEARCH` of the user's tree (RFC 5323). Returns `false` for any other request.
-    static func handle(_ request: DAVRequest) async throws(DAVProblem) -> Bool {
+    static func handle(_ request: DAVRequest) async throws -> Bool {
         guard request.head.method == self.method else { return false }
         guard let search = try await request.document()?.first("basicsearch"),
             let properties = search.first("select")?.first("prop"),
             let condition = search.first("where")?.children.first.flatMap(SearchCondition.init)
         else {
-            throw .malformed("The request body must be a basicsearch with supported conditions")
+            throw DAVProblem.malformed(
+                "The request body must be a basicsearch with supported conditions")
         }
         guard condition.cost <= Self.maxConditionCost else {
             throw DAVProblem(.contentTooLarge, "The search has too many or too long conditions")
@@ -39,9 +40,7 @@ enum SearchMethods {
     }
 
     /// Resolves a search scope such as `/files/ada/photos`.
-    private static func top(
-        _ scope: String, _ request: DAVRequest
-    ) async throws(DAVProblem) -> DAVPath {
+    private static func top(_ scope: String, _ request: DAVRequest) async throws -> DAVPath {
         // Some clients percent-encode the scope.
         let text = PercentCoding.decode(Array(scope.utf8)[...])
             .flatMap { String(validating: $0, as: UTF8.self) }
@@ -53,7 +52,7 @@ enum SearchMethods {
     }
 
     /// Lists the favorites below a folder. All other reports are empty.
-    static func report(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func report(_ request: DAVRequest, _ path: DAVPath) async throws {
         let document = try await request.document()
         guard let document, document.name == "filter-files",
             document.first("filter-rules")?.first("favorite")?.text == "1"
@@ -68,7 +67,7 @@ enum SearchMethods {
     private static func respond(
         _ request: DAVRequest, _ criteria: TreeSearch.Criteria, below top: DAVPath,
         _ properties: XMLElement?
-    ) async throws(DAVProblem) {
+    ) async throws {
         let wanted = PropertySelection.named(
             try PropertySelection.propertyNames(in: properties))
         let base = DAVPath.treePrefix(of: request.user)
@@ -90,15 +89,13 @@ enum SearchMethods {
     // MARK: Unified search
 
     /// Lists the search providers or runs a search. `words` is the path after `search/providers`.
-    static func call(
-        _ words: ArraySlice<String>, _ request: DAVRequest
-    ) async throws(DAVProblem) -> JSONValue {
+    static func call(_ words: ArraySlice<String>, _ request: DAVRequest) async throws -> JSONValue {
         guard !words.isEmpty else {
             return [["id": "files", "name": "Files", "order": .integer(0)]]
         }
-        guard words.elementsEqual(["files", "search"]) else { throw .unknownEndpoint }
+        guard words.elementsEqual(["files", "search"]) else { throw DAVProblem.unknownEndpoint }
         let term = try await RequestParameters(request.exchange)["term"] ?? ""
-        guard !FoldedName.of(term).isEmpty else { throw .malformed("term is missing") }
+        guard !FoldedName.of(term).isEmpty else { throw DAVProblem.malformed("term is missing") }
         let criteria = TreeSearch.Criteria(
             condition: .compares(.like, property: "displayname", with: "%\(term)%"),
             limit: self.maxEntries)

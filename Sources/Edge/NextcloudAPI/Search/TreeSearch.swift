@@ -36,7 +36,7 @@ struct TreeSearch {
     private let mounts: [FoundMount]
     private let favorites: Set<DriveItem>
 
-    init(_ request: DAVRequest) async throws(DAVProblem) {
+    init(_ request: DAVRequest) async throws {
         // A scoped session can't see the root, where the results' paths begin.
         guard request.subject.scope == nil else {
             throw DAVProblem(.forbidden, "A scoped session can't search")
@@ -46,13 +46,13 @@ struct TreeSearch {
         self.favorites = Set(try await request.favoriteItems())
     }
 
-    func find(_ criteria: Criteria, below top: DAVPath) async throws(DAVProblem) -> [Found] {
+    func find(_ criteria: Criteria, below top: DAVPath) async throws -> [Found] {
         if let number = criteria.condition.fileNumber {
             return try await self.item(number).filter { self.holds(criteria.condition, $0) }
         }
         guard case .item(let drive, let path) = top.place,
             let folder = try await self.request.find(path, in: drive)?.item.number
-        else { throw .notFound }
+        else { throw DAVProblem.notFound }
         var found = SearchResults(criteria)
         var folders = [DriveItem(folder, in: drive)]
         if top.isTreeRoot {
@@ -73,7 +73,7 @@ struct TreeSearch {
     /// Evaluates the condition for the items that the search index preselects, newest first.
     private func add(
         below folder: DriveItem, to found: inout SearchResults, _ left: inout Int
-    ) async throws(DAVProblem) {
+    ) async throws {
         let condition = found.criteria.condition
         let part = condition.namePart
         var terms = SearchTerms(part.utf8.count <= SearchTerms.maxTextBytes ? part : "")
@@ -82,9 +82,7 @@ struct TreeSearch {
         search.indexingTimeout = Self.indexingTimeout
         var count = 0
         repeat {
-            let page = try await mappingErrors { [search] () throws(DriveError) in
-                try await search.page(below: folder, deadline: self.request.deadline)
-            }
+            let page = try await search.page(below: folder, deadline: self.request.deadline)
             guard page.unavailable.isEmpty else {
                 throw DAVProblem(.unavailable, "\(folder.drive) can't be searched right now")
             }
@@ -96,12 +94,10 @@ struct TreeSearch {
 
     private func addFavorites(
         below folders: Set<DriveItem>, to found: inout SearchResults
-    ) async throws(DAVProblem) {
+    ) async throws {
         let items = self.favorites.sorted { ($0.drive, $0.number) < ($1.drive, $1.number) }
-        let places = try await mappingErrors { () throws(DriveError) in
-            try await self.request.drives.places(
-                of: items, for: self.request.subject, deadline: self.request.deadline)
-        }
+        let places = try await self.request.drives.places(
+            of: items, for: self.request.subject, deadline: self.request.deadline)
         for item in items {
             guard let place = places[item],
                 place.ancestors.dropLast().contains(where: {
@@ -123,7 +119,7 @@ struct TreeSearch {
         return matches.count
     }
 
-    private func item(_ number: UInt64) async throws(DAVProblem) -> [Found] {
+    private func item(_ number: UInt64) async throws -> [Found] {
         let item = SyncID.item(
             number, own: self.request.user.drive,
             others: self.mounts.lazy.map(\.mount.item.drive))

@@ -21,12 +21,12 @@ extension DesktopDevice {
     /// next sync run.
     ///
     /// - Throws: Status 412 if the client must list the item again first.
-    func delete(_ place: LocatedItem, at target: DAVTarget) async throws(DAVProblem) {
+    func delete(_ place: LocatedItem, at target: DAVTarget) async throws {
         let item = place.item
         let page = try await self.notes.send(
             reading: Array(place.ancestors.suffix(2)), below: place.ancestors,
             deadline: self.request.deadline)
-        guard let run = page.run, let notes = page.items.last else { throw .unknownRun }
+        guard let run = page.run, let notes = page.items.last else { throw DAVProblem.unknownRun }
         switch SyncEvidence(run, page.items).verdict(on: ItemState(item), notes) {
         case .unseen:
             throw DAVProblem(.preconditionFailed, "The item has changed on the server. Sync again")
@@ -46,7 +46,7 @@ extension DesktopDevice {
     /// - Parameter ancestors: The path of item numbers that ends with the folder.
     private func collect(
         _ parts: inout [Part], in ancestors: [ItemNumber], from evidence: SyncEvidence
-    ) async throws(DAVProblem) -> Bool {
+    ) async throws -> Bool {
         var isAllSeen = true
         var children = Children(device: self, ancestors: ancestors, run: evidence.run)
         while let (child, notes) = try await children.next() {
@@ -71,7 +71,7 @@ extension DesktopDevice {
     }
 
     /// Deletes the given subtrees and keeps the rest of the folder.
-    private func delete(_ parts: [Part], of folder: Item) async throws(DAVProblem) {
+    private func delete(_ parts: [Part], of folder: Item) async throws {
         // The client forgets the folder, and finds it again only if its ancestors' ETags change.
         if parts.isEmpty {
             try await self.renewETag(of: folder)
@@ -93,7 +93,7 @@ extension DesktopDevice {
                 }
                 return await group.reduce(into: []) { $0.append($1) }
             }
-            if let failure = errors.compactMap(\.self).first { throw DAVProblem(failure) }
+            if let failure = errors.compactMap(\.self).first { throw failure }
         }
     }
 }

@@ -28,7 +28,7 @@ struct DesktopDevice: SyncDevice {
         self.notes = DeviceNotes(request, in: drive)
     }
 
-    func willList(_ page: ListedPage) async throws(DAVProblem) -> [DriveItem: String] {
+    func willList(_ page: ListedPage) async throws -> [DriveItem: String] {
         let roots = page.isSyncRoot ? page.folder.map { [$0.item] } ?? [] : []
         let etags = try await self.notes.noteListing(
             of: page.folder, entries: page.children.filter(\.isFolder), startingRunsAt: roots,
@@ -37,10 +37,8 @@ struct DesktopDevice: SyncDevice {
     }
 
     /// Starts a run in each mounted folder, and returns the ETags that differ for this device.
-    private func startRuns(
-        in mounts: [FoundMount]
-    ) async throws(DAVProblem) -> [DriveItem: String] {
-        typealias Outcome = Result<[DriveItem: String], DAVProblem>
+    private func startRuns(in mounts: [FoundMount]) async throws -> [DriveItem: String] {
+        typealias Outcome = Result<[DriveItem: String], any Error>
         let drives = Dictionary(grouping: mounts.filter(\.place.item.isFolder)) {
             $0.mount.item.drive
         }
@@ -53,7 +51,7 @@ struct DesktopDevice: SyncDevice {
                     let notes = DeviceNotes(self.request, in: drive)
                     let folders = mounts.map(\.place.item)
                     group.addTask {
-                        do throws(DAVProblem) {
+                        do {
                             return .success(
                                 try await notes.noteListing(
                                     of: nil, entries: folders, startingRunsAt: folders,
@@ -69,7 +67,7 @@ struct DesktopDevice: SyncDevice {
     }
 
     func didTransfer(_ places: [LocatedItem]) async {
-        do throws(DAVProblem) {
+        do {
             try await self.notes.send(
                 places.map { .transferred(ItemState($0.item), ancestors: $0.ancestors) },
                 deadline: self.request.exchange.loop.now + Self.transferNoteTimeout)
@@ -83,7 +81,7 @@ struct DesktopDevice: SyncDevice {
     /// After a 423 or a failed move, the client records their ETags as if the run had succeeded,
     /// and then mistakes its journal for the server's state. Only this device gets new ETags,
     /// because changing the drive would start a sync run on every device.
-    func noteRefusal(at path: ItemPath) async throws(DAVProblem) {
+    func noteRefusal(at path: ItemPath) async throws {
         for count in path.names.indices.reversed() {
             let above = ItemPath(from: path.start, Array(path.names.prefix(count)))
             if let folder = try await self.request.find(above, in: self.drive) {
@@ -98,7 +96,7 @@ struct DesktopDevice: SyncDevice {
     ///
     /// The client has deleted the folder, but it survived because it holds items that the device
     /// had not seen.
-    func prepareForFile(at target: DAVTarget) async throws(DAVProblem) -> DAVTarget {
+    func prepareForFile(at target: DAVTarget) async throws -> DAVTarget {
         guard let place = target.place, place.item.isFolder, !target.path.names.isEmpty,
             ClientQuirks(self.request.head).matches(place, by: target.path),
             try await self.run(thatListed: place) != nil,
@@ -116,13 +114,13 @@ struct DesktopDevice: SyncDevice {
     /// The client writes these ETags to its journal before it downloads the new files, even if the
     /// move is refused, so after a failure it would never download them. It lists only folders that
     /// have changed, so most moves need no work here.
-    func prepareToMove(_ place: LocatedItem) async throws(DAVProblem) {
+    func prepareToMove(_ place: LocatedItem) async throws {
         guard place.item.isFolder, let run = try await self.run(thatListed: place) else { return }
         try await self.renewListedETags(from: place.item, at: place.ancestors, in: run)
     }
 
     /// Returns the client's current run, or `nil` unless it has listed the folder.
-    private func run(thatListed place: LocatedItem) async throws(DAVProblem) -> SyncRun? {
+    private func run(thatListed place: LocatedItem) async throws -> SyncRun? {
         let page = try await self.notes.send(
             reading: [place.item.number], below: place.ancestors, deadline: self.request.deadline)
         return page.items.first?.listed == nil ? nil : page.run
@@ -131,7 +129,7 @@ struct DesktopDevice: SyncDevice {
     /// Renews the ETag of a listed folder, which `ancestors` ends with, and of those below it.
     private func renewListedETags(
         from folder: Item, at ancestors: [ItemNumber], in run: SyncRun
-    ) async throws(DAVProblem) {
+    ) async throws {
         var isRenewed = false
         var children = Children(device: self, ancestors: ancestors, run: run)
         while let (child, notes) = try await children.next() {
@@ -143,7 +141,7 @@ struct DesktopDevice: SyncDevice {
     }
 
     /// Gives a folder and its ancestors new ETags without changing its contents.
-    func renewETag(of folder: Item) async throws(DAVProblem) {
+    func renewETag(of folder: Item) async throws {
         let (subject, deadline) = (self.request.subject, self.request.stepDeadline)
         let drive = self.request.drives.drive(self.drive, for: subject, deadline: deadline)
         do throws(DriveError) {
@@ -152,7 +150,7 @@ struct DesktopDevice: SyncDevice {
                 precondition: .change(folder.change))
             await self.didTransfer([renewed])
         } catch {
-            guard error.isLostRace else { throw DAVProblem(error) }
+            guard error.isLostRace else { throw error }
         }
     }
 
@@ -172,7 +170,7 @@ struct DesktopDevice: SyncDevice {
         /// Returns the next child, or `nil` after the last one.
         ///
         /// - Throws: Status 412 if the leader no longer has the run.
-        mutating func next() async throws(DAVProblem) -> (Item, ItemNotes)? {
+        mutating func next() async throws -> (Item, ItemNotes)? {
             if self.buffered.isEmpty, self.hasMore, let folder = self.ancestors.last {
                 let request = self.device.request
                 let page = try await request.drive(self.device.drive, isStep: true)
@@ -180,7 +178,7 @@ struct DesktopDevice: SyncDevice {
                 let notes = try await self.device.notes.send(
                     reading: page.children.map(\.number), below: self.ancestors,
                     deadline: request.stepDeadline)
-                guard notes.run == self.run else { throw .unknownRun }
+                guard notes.run == self.run else { throw DAVProblem.unknownRun }
                 self.buffered = Array(zip(page.children, notes.items))[...]
                 self.after = page.nextKey
                 self.hasMore = self.after != nil

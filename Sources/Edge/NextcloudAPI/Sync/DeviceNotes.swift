@@ -33,14 +33,10 @@ struct DeviceNotes: Sendable {
     func send(
         _ notes: [SyncNote] = [], reading items: [ItemNumber] = [],
         below ancestors: [ItemNumber] = [], deadline: Instant
-    ) async throws(DAVProblem) -> SyncNotesPage {
+    ) async throws -> SyncNotesPage {
         let request = SyncNotesRequest(
             notes, reading: items, below: ancestors, in: self.drive, of: self.device)
-        return try await mappingErrors { () throws(AccessError) in
-            try await self.metadata.mappingErrors { () throws(ClusterError) in
-                try await self.metadata.cluster.syncNotes(request, deadline: deadline)
-            }
-        }
+        return try await self.metadata.cluster.syncNotes(request, deadline: deadline)
     }
 
     /// Notes this drive's part of a listing.
@@ -53,7 +49,7 @@ struct DeviceNotes: Sendable {
     /// - Returns: The ETags of those entries that have had a change refused below them.
     func noteListing(
         of folder: LocatedItem?, entries: [Item], startingRunsAt roots: [Item], deadline: Instant
-    ) async throws(DAVProblem) -> [DriveItem: String] {
+    ) async throws -> [DriveItem: String] {
         let listed = folder.map { [SyncNote.listed(ItemState($0.item), ancestors: $0.ancestors)] }
         guard listed != nil || !entries.isEmpty else { return [:] }
         let page = try await self.send(

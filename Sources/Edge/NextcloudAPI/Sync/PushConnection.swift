@@ -28,17 +28,15 @@ struct PushConnection {
     static func serve(
         _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
         _ users: UserAuthenticator
-    ) async throws(DAVProblem) {
-        let opened = try await mappingErrors { () throws(Refusal) in
-            try await exchange.switchToWebSocket()
-        }
+    ) async throws {
+        let opened = try await exchange.switchToWebSocket()
         guard let socket = opened else { return }
         do throws(StreamError) {
             let deadline = exchange.loop.now + Self.authenticationTimeout
             guard let name = try await socket.nextText(by: deadline),
                 let password = try await socket.nextText(by: deadline)
             else { return }
-            let tree = TreeWatch(exchange, drives, mounts) { () async throws(Refusal) in
+            let tree = TreeWatch(exchange, drives, mounts) {
                 try await users.user(
                     named: name, password: password, label: WebDAVAPI.sessionLabel(exchange.head),
                     for: exchange, deadline: exchange.loop.now + Self.stepTimeout)
@@ -53,16 +51,17 @@ struct PushConnection {
     private static func serve(
         _ socket: WebSocketConnection, _ tree: TreeWatch, on loop: any EventLoop
     ) async throws(StreamError) {
-        do throws(DAVProblem) { _ = try await tree.next(until: loop.now) } catch {
+        do { _ = try await tree.next(until: loop.now) } catch {
             // Clients match the first of these messages exactly.
             return try await socket.send(
-                error.status == .unauthorized ? "err: Invalid credentials" : "err: Try again")
+                DAVProblem(of: error).status == .unauthorized
+                    ? "err: Invalid credentials" : "err: Try again")
         }
         try await socket.send("authenticated")
         var lastSent = loop.now
         while try await socket.processIncoming() {
             let hasChanged: Bool
-            do throws(DAVProblem) {
+            do {
                 hasChanged = try await tree.next(until: loop.now + Self.checkInterval)
             } catch {
                 // The session has expired or metadata is unavailable. The client will reconnect.
@@ -87,7 +86,7 @@ private final class TreeWatch {
     private let exchange: APIExchange
     private let drives: DriveAccess
     private let mounts: Mounts
-    private let authenticate: () async throws(Refusal) -> SignedInUser?
+    private let authenticate: () async throws -> SignedInUser?
     private var watched: Set<BucketName> = []
     private var watch: DriveWatch?
     /// The last ETag of the tree's root, which changes with anything below it.
@@ -98,7 +97,7 @@ private final class TreeWatch {
     /// - Parameter authenticate: Checks the client's credentials again.
     init(
         _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
-        authenticate: @escaping () async throws(Refusal) -> SignedInUser?
+        authenticate: @escaping () async throws -> SignedInUser?
     ) {
         self.exchange = exchange
         self.drives = drives
@@ -110,11 +109,11 @@ private final class TreeWatch {
 
     /// Waits until about `deadline` for a change. Returns whether the tree changed since the last
     /// call.
-    func next(until deadline: Instant) async throws(DAVProblem) -> Bool {
+    func next(until deadline: Instant) async throws -> Bool {
         let isDue: Bool
         if let watch { isDue = await !watch.next(until: deadline).isEmpty } else { isDue = true }
-        let user = try await mappingErrors { () throws(Refusal) in try await self.authenticate() }
-        guard let user else { throw .notSignedIn }
+        let user = try await self.authenticate()
+        guard let user else { throw DAVProblem.notSignedIn }
         guard isDue else { return false }
         let subject = user.subject(at: self.exchange.clientAddress)
         let step = self.exchange.loop.now + Self.stepTimeout
@@ -122,27 +121,19 @@ private final class TreeWatch {
         try await self.follow(subject, step)
         let known = self.etag
         let own = ItemPath()
-        let root = try await mappingErrors { () throws(DriveError) in
-            try await self.drives.find(
-                own, in: subject.user.drive, for: subject, deadline: step)
-        }
+        let root = try await self.drives.find(
+            own, in: subject.user.drive, for: subject, deadline: step)
         let found = try await FoundMounts(of: subject, self.mounts, self.drives, step)
         self.etag = found.etag(of: root.item)
         return self.etag != known
     }
 
-    private func follow(_ subject: Subject, _ deadline: Instant) async throws(DAVProblem) {
-        let next = try await mappingErrors {
-            () throws(DriveError) -> (Set<BucketName>, DriveWatch)? in
-            let list = try await self.mounts.list(
-                of: subject, bypassCache: true, deadline: deadline)
-            let drives = Set(list.items.map(\.item.drive)).union([subject.user.drive])
-            guard drives != self.watched else { return nil }
-            let watch = try await self.drives.watch(drives, deadline: deadline)
-            return (drives, watch)
-        }
-        guard let next else { return }
+    private func follow(_ subject: Subject, _ deadline: Instant) async throws {
+        let list = try await self.mounts.list(of: subject, bypassCache: true, deadline: deadline)
+        let drives = Set(list.items.map(\.item.drive)).union([subject.user.drive])
+        guard drives != self.watched else { return }
+        let watch = try await self.drives.watch(drives, deadline: deadline)
         self.end()
-        (self.watched, self.watch) = next
+        (self.watched, self.watch) = (drives, watch)
     }
 }

@@ -31,7 +31,7 @@ struct BulkUpload {
             .lexicographicallyPrecedes([3, 10])
     }
 
-    static func serve(_ request: DAVRequest) async throws(DAVProblem) {
+    static func serve(_ request: DAVRequest) async throws {
         guard request.head.method == .post else {
             throw DAVProblem(Refusal.methodNotAllowed(but: "POST"))
         }
@@ -49,7 +49,7 @@ struct BulkUpload {
         let bytes: [UInt8]
     }
 
-    private func serve(_ parts: MultipartDecoder) async throws(DAVProblem) {
+    private func serve(_ parts: MultipartDecoder) async throws {
         var parts = parts
         let body = ExchangeBody(self.request.exchange)
         var members: [JSONValue.Member] = []
@@ -61,26 +61,29 @@ struct BulkUpload {
                     ? DAVProblem(
                         .contentTooLarge,
                         "The file is too large for a bulk upload. Upload it separately")
-                    : .malformed("The multipart body is malformed, or a part has no Content-Length")
+                    : DAVProblem.malformed(
+                        "The multipart body is malformed, or a part has no Content-Length")
             }
             switch event {
             case .needsMore:
                 let bytes: [UInt8]
-                do throws(BodyError) { bytes = try await body.next(upTo: Self.pieceBytes) } catch {
-                    throw DAVProblem(body.refusal ?? Refusal(of: error))
+                do { bytes = try await body.next(upTo: Self.pieceBytes) } catch {
+                    throw body.refusal ?? error
                 }
-                guard !bytes.isEmpty else { throw .malformed("The request body is truncated") }
+                guard !bytes.isEmpty else {
+                    throw DAVProblem.malformed("The request body is truncated")
+                }
                 parts.take(bytes)
             case .part(let part):
                 guard let path = part.headers["x-file-path"] else {
-                    throw .malformed("Each part needs an X-File-Path header")
+                    throw DAVProblem.malformed("Each part needs an X-File-Path header")
                 }
                 guard members.count + batch.count < Self.maxFiles else {
                     throw DAVProblem(
                         .contentTooLarge, "Send at most \(Self.maxFiles) files at once")
                 }
-                do throws(DAVProblem) { batch.append(try await self.file(part, at: path)) } catch {
-                    members.append(.init(path, Self.describe(error)))
+                do { batch.append(try await self.file(part, at: path)) } catch {
+                    members.append(.init(path, Self.describe(DAVProblem(of: error))))
                 }
                 let batchBytes = batch.reduce(0) { $0 + $1.bytes.count }
                 if batch.count == Self.maxConcurrency || batchBytes >= Self.maxBatchBytes {
@@ -95,12 +98,10 @@ struct BulkUpload {
         }
     }
 
-    private func file(
-        _ part: MultipartDecoder.Part, at path: String
-    ) async throws(DAVProblem) -> File {
+    private func file(_ part: MultipartDecoder.Part, at path: String) async throws -> File {
         let place = try await self.request.locate(inTree: path)
         guard case .item(let drive, let item) = place.place, !place.isTreeRoot else {
-            throw .notFound
+            throw DAVProblem.notFound
         }
         guard !ObjectAttributes.isEncoding(part.headers["content-encoding"] ?? "") else {
             throw DAVProblem(Refusal.encodedContent)
@@ -109,7 +110,9 @@ struct BulkUpload {
         upload.precondition = .absent
         if let etag = part.headers["if-match"] {
             let target = try await self.request.target(place, withFolder: false)
-            guard let present = target.item, "\"\(present.davETag)\"" == etag else { throw .failed }
+            guard let present = target.item, "\"\(present.davETag)\"" == etag else {
+                throw DAVProblem.failed
+            }
             upload.precondition = target.precondition
             upload.attributes.metadata = DeadProperties(of: present).headers
         }
@@ -119,7 +122,7 @@ struct BulkUpload {
         if let sum = part.headers["x-file-md5"], !sum.isEmpty {
             let digits = sum.split(separator: ":").last.map(String.init) ?? ""
             guard let digest = Hex.decode(digits), digest.count == 16 else {
-                throw .malformed("X-File-MD5 is not a valid MD5 digest")
+                throw DAVProblem.malformed("X-File-MD5 is not a valid MD5 digest")
             }
             upload.stated.md5 = digest
         }
@@ -171,13 +174,13 @@ struct BulkUpload {
     /// Returns the error that a `PUT` of the file would have produced.
     private func problem(_ failure: DriveError, _ file: File) async -> DAVProblem {
         guard case .refused(.changed) = failure, file.upload.precondition == .absent else {
-            return DAVProblem(failure)
+            return DAVProblem(of: failure)
         }
-        do throws(DAVProblem) {
+        do {
             let target = try await self.request.target(file.place)
             _ = try self.request.precondition(forBytesAt: target)
-            return DAVProblem(failure)
-        } catch { return error }
+            return DAVProblem(of: failure)
+        } catch { return DAVProblem(of: error) }
     }
 
     /// Returns the result for a stored file. Without `permissions`, the client assumes that it has

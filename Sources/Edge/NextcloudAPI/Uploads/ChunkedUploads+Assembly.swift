@@ -10,11 +10,11 @@ import WebDAV
 
 extension ChunkedUploads {
     /// Assembles the chunks into the file at `Destination`.
-    func complete(_ folder: Folder) async throws(DAVProblem) {
+    func complete(_ folder: Folder) async throws {
         let target = try await self.request.prepareForFile(
             at: self.request.target(CopyMoveMethods.destination(self.request)))
         guard target.item?.isFolder != true else { throw DAVProblem(DriveRefusal.nameTaken) }
-        guard target.place != nil || target.folder != nil else { throw .noFolder }
+        guard target.place != nil || target.folder != nil else { throw DAVProblem.noFolder }
         guard target.place == nil || self.request.overwrites != false else {
             throw DAVProblem(.preconditionFailed, "The destination already exists")
         }
@@ -23,7 +23,7 @@ extension ChunkedUploads {
         let sums = try ClientChecksums(self.request.head.headers)
         let (parts, revision) = try await self.parts(of: folder)
         guard let chunks = folder.plan.file(of: parts.map(\.chunk), size: self.statedSize) else {
-            throw .malformed("Some chunks of the file are missing")
+            throw DAVProblem.malformed("Some chunks of the file are missing")
         }
         let chosen = Set(chunks.map(\.number))
         var table = PartTable()
@@ -40,9 +40,7 @@ extension ChunkedUploads {
         }
         if let sha1 = sums.sha1 { try await self.check(table, of: folder, against: sha1) }
         let blocks = FileBlocks(try await self.reader(of: table, in: folder))
-        let hash = try await mappingErrors { () throws(AccessError) in
-            try await blocks.contentHash()
-        }
+        let hash = try await blocks.contentHash()
         let file = try self.file(
             of: parts.filter { chosen.contains($0.number) }, table, sha1: sums.sha1,
             contentHash: hash, at: target)
@@ -52,45 +50,37 @@ extension ChunkedUploads {
             precondition: precondition)
         // The request's deadline may have passed by now.
         let deadline = self.request.stepDeadline
-        let place = try await mappingErrors { () throws(DriveError) in
-            try await self.request.drives.change(put, deadline: deadline)
-        }
+        let place = try await self.request.drives.change(put, deadline: deadline)
         self.request.drives.objects.newFiles.add(place.item, in: self.drive)
         await FileMethods.respond(
             place, in: self.drive, isNew: target.place == nil, self.request)
     }
 
     /// Verifies the SHA-1 by reading the chunks back, since no edge has seen the whole file.
-    private func check(
-        _ parts: PartTable, of folder: Folder, against sha1: [UInt8]
-    ) async throws(DAVProblem) {
+    private func check(_ parts: PartTable, of folder: Folder, against sha1: [UInt8]) async throws {
         let source = ObjectBody(try await self.reader(of: parts, in: folder))
         let body = SHA1Body(source, expected: sha1)
         do throws(BodyError) {
             while try await !body.next(upTo: Self.readBytes).isEmpty {}
         } catch {
             if let problem = body.problem { throw problem }
-            throw DAVProblem(source.error.map { Refusal(of: $0) } ?? Refusal(of: error))
+            throw source.error ?? error
         }
     }
 
     private static let readBytes = 8 << 20
 
-    private func reader(
-        of parts: PartTable, in folder: Folder
-    ) async throws(DAVProblem) -> ObjectReader {
-        try await mappingErrors { () throws(AccessError) in
-            try await self.request.drives.objects.read(
-                parts, of: UploadName(bucket: self.drive, id: folder.id),
-                on: self.request.exchange.loop, deadline: self.request.stepDeadline)
-        }
+    private func reader(of parts: PartTable, in folder: Folder) async throws -> ObjectReader {
+        try await self.request.drives.objects.read(
+            parts, of: UploadName(bucket: self.drive, id: folder.id),
+            on: self.request.exchange.loop, deadline: self.request.stepDeadline)
     }
 
     /// Copies the content into another drive, which encrypts it with a different key.
     private func copy(
         _ parts: PartTable, of folder: Folder, to target: DAVTarget,
         if precondition: ItemPrecondition, _ sums: ClientChecksums
-    ) async throws(DAVProblem) {
+    ) async throws {
         var copy = FileMethods.upload(to: target, self.request)
         copy.stated.sizeBytes = parts.sizeBytes
         copy.details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
@@ -98,12 +88,12 @@ extension ChunkedUploads {
         let body = ObjectBody(try await self.reader(of: parts, in: folder))
         let checked = SHA1Body(body, expected: sums.sha1)
         let place: LocatedItem
-        do throws(DAVProblem) {
+        do {
             place = try await FileMethods.store(checked, copy, self.request)
-        } catch { throw body.error.map { DAVProblem(Refusal(of: $0)) } ?? error }
+        } catch { throw body.error ?? error }
         await FileMethods.respond(
             place, in: target.drive, isNew: target.place == nil, self.request)
-        do throws(DAVProblem) { try await self.abort(folder) } catch {
+        do { try await self.abort(folder) } catch {
             // The chunks will be collected like those of an abandoned upload.
         }
     }
@@ -111,7 +101,7 @@ extension ChunkedUploads {
     private func file(
         of parts: [ListedPart], _ table: PartTable, sha1: [UInt8]?, contentHash: [UInt8]?,
         at target: DAVTarget
-    ) throws(DAVProblem) -> NewFile {
+    ) throws -> NewFile {
         var digest = MD5Digest()
         for part in parts { digest.update(Hex.decode(part.etag.text) ?? []) }
         var details = FileDetails()
@@ -129,7 +119,7 @@ extension ChunkedUploads {
             details: details)
     }
 
-    private func etag(_ text: String) throws(DAVProblem) -> ObjectETag {
+    private func etag(_ text: String) throws -> ObjectETag {
         guard let etag = ObjectETag(text) else {
             throw DAVProblem(Refusal(.internalError, cause: "\(text) is not a valid ETag"))
         }

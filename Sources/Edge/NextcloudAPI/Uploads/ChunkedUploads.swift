@@ -35,8 +35,10 @@ struct ChunkedUploads {
         self.drive = request.user.drive
     }
 
-    func respond(_ folder: String?, _ chunk: String?) async throws(DAVProblem) {
-        guard let folder, !folder.utf8.contains(UInt8(ascii: "/")) else { throw .notFound }
+    func respond(_ folder: String?, _ chunk: String?) async throws {
+        guard let folder, !folder.utf8.contains(UInt8(ascii: "/")) else {
+            throw DAVProblem.notFound
+        }
         guard self.request.subject.scope == nil else {
             throw DAVProblem(.forbidden, "A scoped session can't use chunked uploads")
         }
@@ -57,13 +59,11 @@ struct ChunkedUploads {
 
     // MARK: Folders
 
-    private func known(_ name: String) async throws(DAVProblem) -> Folder? {
+    private func known(_ name: String) async throws -> Folder? {
         let prefix = Array("\(Self.prefix)\(name)/".utf8)
-        let page = try await mappingErrors { () throws(AccessError) in
-            try await self.request.drives.objects.listUploads(
-                ListUploads(bucket: self.drive, prefix: prefix, limit: 1),
-                deadline: self.request.deadline)
-        }
+        let page = try await self.request.drives.objects.listUploads(
+            ListUploads(bucket: self.drive, prefix: prefix, limit: 1),
+            deadline: self.request.deadline)
         return page.entries.first.map { upload in
             let unit = String(decoding: upload.key.utf8.dropFirst(prefix.count), as: UTF8.self)
             return Folder(
@@ -71,7 +71,7 @@ struct ChunkedUploads {
         }
     }
 
-    private func find(_ name: String) async throws(DAVProblem) -> Folder {
+    private func find(_ name: String) async throws -> Folder {
         guard let folder = try await self.known(name) else { throw Self.noFolder }
         return folder
     }
@@ -87,23 +87,21 @@ struct ChunkedUploads {
         return agent.hasBytePrefix("rclone/") ? 50_000_000_000 : nil
     }
 
-    private func open(_ name: String) async throws(DAVProblem) {
+    private func open(_ name: String) async throws {
         guard try await self.known(name) == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
         let plan = ChunkPlan(
             for: self.statedSize ?? self.assumedSize)
         guard let key = ObjectKey("\(Self.prefix)\(name)/\(plan.unit)") else {
-            throw .malformed("The name of the upload is too long")
+            throw DAVProblem.malformed("The name of the upload is too long")
         }
-        _ = try await mappingErrors { () throws(AccessError) in
-            try await self.request.drives.objects.openUpload(
-                of: key, in: self.drive, attributes: ObjectAttributes(),
-                deadline: self.request.deadline)
-        }
+        _ = try await self.request.drives.objects.openUpload(
+            of: key, in: self.drive, attributes: ObjectAttributes(),
+            deadline: self.request.deadline)
         await self.request.respond(.created)
     }
 
     /// Lists the chunks received so far, so that a client can resume.
-    private func list(_ folder: Folder, _ name: String) async throws(DAVProblem) {
+    private func list(_ folder: Folder, _ name: String) async throws {
         var response = MultiStatus()
         let href = "\(self.base)/\(DAVPath.escaped(name))"
         response.add("\(href)/", [(.ok, [.resourceType(isFolder: true)])])
@@ -118,21 +116,19 @@ struct ChunkedUploads {
         try await self.request.respond(response)
     }
 
-    private func cancel(_ folder: Folder) async throws(DAVProblem) {
+    private func cancel(_ folder: Folder) async throws {
         try await self.abort(folder)
         await self.request.respond(.noContent)
     }
 
-    func abort(_ folder: Folder) async throws(DAVProblem) {
-        try await mappingErrors { () throws(AccessError) in
-            try await self.request.drives.objects.abortUpload(
-                folder.id, of: folder.key, in: self.drive, deadline: self.request.deadline)
-        }
+    func abort(_ folder: Folder) async throws {
+        try await self.request.drives.objects.abortUpload(
+            folder.id, of: folder.key, in: self.drive, deadline: self.request.deadline)
     }
 
     // MARK: Chunks
 
-    private func store(_ name: String, in folder: Folder) async throws(DAVProblem) {
+    private func store(_ name: String, in folder: Folder) async throws {
         let sums = try ClientChecksums(self.request.head.headers)
         let body = SHA1Body(ExchangeBody(self.request.exchange), expected: sums.sha1)
         let stated = DeclaredBody(sizeBytes: self.request.head.contentLength, md5: sums.md5)
@@ -143,7 +139,7 @@ struct ChunkedUploads {
 
     /// Deletes a chunk by storing an empty part. A resuming client deletes chunks that don't fit
     /// its plan.
-    private func delete(_ name: String, in folder: Folder) async throws(DAVProblem) {
+    private func delete(_ name: String, in folder: Folder) async throws {
         _ = try await self.put(
             SHA1Body(BytesSource([])), DeclaredBody(sizeBytes: 0), as: name, in: folder)
         await self.request.respond(.noContent)
@@ -151,29 +147,25 @@ struct ChunkedUploads {
 
     private func put(
         _ body: SHA1Body, _ stated: DeclaredBody, as name: String, in folder: Folder
-    ) async throws(DAVProblem) -> StoredPart {
+    ) async throws -> StoredPart {
         guard let number = folder.plan.number(of: name) else {
-            throw .malformed(
+            throw DAVProblem.malformed(
                 "Name each chunk by its number, offset or range. Chunks must have at least "
                     + "\(folder.plan.unit) bytes, and the file at most 10,000 times that")
         }
-        do throws(AccessError) {
+        do {
             return try await self.request.drives.objects.putPart(
                 number, of: folder.id, of: folder.key, in: self.drive, body, stated: stated,
                 on: self.request.exchange.loop, deadline: self.request.deadline)
-        } catch { throw body.problem ?? DAVProblem(Refusal(of: error)) }
+        } catch { throw body.problem ?? error }
     }
 
-    func parts(
-        of folder: Folder
-    ) async throws(DAVProblem) -> (parts: [ListedPart], revision: UInt64) {
+    func parts(of folder: Folder) async throws -> (parts: [ListedPart], revision: UInt64) {
         var parts: [ListedPart] = []
         while true {
-            let page = try await mappingErrors { () throws(AccessError) in
-                try await self.request.drives.objects.listParts(
-                    of: folder.id, in: self.drive, after: parts.last?.number,
-                    deadline: self.request.deadline)
-            }
+            let page = try await self.request.drives.objects.listParts(
+                of: folder.id, in: self.drive, after: parts.last?.number,
+                deadline: self.request.deadline)
             parts += page.parts
             if !page.parts.hasMore { return (parts, page.revision) }
         }

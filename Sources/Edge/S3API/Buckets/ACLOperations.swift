@@ -6,27 +6,23 @@ import ObjectAccess
 
 /// Access control lists. The only supported ACL gives the owner full control and others no access.
 package enum ACLOperations {
-    static func get(_: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func get(_: BucketName, _ request: S3Request) async throws {
         await request.respond(self.document(of: request.owner))
     }
 
-    static func getOfObject(
-        _ object: ObjectName, _ request: S3Request
-    ) async throws(S3Refusal) {
+    static func getOfObject(_ object: ObjectName, _ request: S3Request) async throws {
         try await request.requireObject(object)
         await request.respond(self.document(of: request.owner))
     }
 
-    static func put(_: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func put(_: BucketName, _ request: S3Request) async throws {
         try self.check(request.headers)
         let body = try await request.collectBody()
         if !body.isEmpty { try self.check(body, owner: request.owner) }
         await request.respond()
     }
 
-    static func putOfObject(
-        _ object: ObjectName, _ request: S3Request
-    ) async throws(S3Refusal) {
+    static func putOfObject(_ object: ObjectName, _ request: S3Request) async throws {
         try await request.requireObject(object)
         try await self.put(object.bucket, request)
     }
@@ -60,7 +56,7 @@ package enum ACLOperations {
     ]
 
     /// Throws if the headers grant access to anyone but the owner.
-    static func check(_ headers: Headers) throws(S3Refusal) {
+    static func check(_ headers: Headers) throws {
         if let acl = headers.stated("x-amz-acl"), !self.privateCannedACLs.contains(acl) {
             throw S3Refusal(.accessControlListNotSupported)
         }
@@ -73,7 +69,7 @@ package enum ACLOperations {
     }
 
     /// Throws unless the document grants full control to the owner and nothing to anyone else.
-    package static func check(_ body: [UInt8], owner: OwnerID) throws(S3Refusal) {
+    package static func check(_ body: [UInt8], owner: OwnerID) throws {
         let policy = try XMLElement.read(request: body)
         guard policy.name == "AccessControlPolicy" else { throw S3Refusal(.malformedXML) }
         let grants = policy.first("AccessControlList")?.children ?? []

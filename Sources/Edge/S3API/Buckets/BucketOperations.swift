@@ -7,17 +7,15 @@ import Primitives
 
 /// The S3 operations on buckets themselves.
 package enum BucketOperations {
-    static func list(_ request: S3Request) async throws(S3Refusal) {
+    static func list(_ request: S3Request) async throws {
         let list = try BucketListRequest(request.query)
-        let buckets = try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.listBuckets(
-                of: request.owner, deadline: request.deadline)
-        }
+        let buckets = try await request.access.buckets.listBuckets(
+            of: request.owner, deadline: request.deadline)
         await request.respond(
             list.document(of: buckets, owner: request.owner, region: request.region))
     }
 
-    static func create(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func create(_ name: BucketName, _ request: S3Request) async throws {
         guard !name.isAddress else { throw S3Refusal(.invalidBucketName) }
         try ACLOperations.check(request.headers)
         if request.headers.text("x-amz-bucket-object-lock-enabled")?.lowercased() == "true" {
@@ -31,17 +29,13 @@ package enum BucketOperations {
         }
         let body = try await request.collectBody()
         if !body.isEmpty { try self.check(XMLElement.read(request: body)) }
-        do throws(Refusal) {
-            try await request.authority.authorizeCreation(
-                of: name, by: request.requester.principal, deadline: request.deadline)
-        } catch { throw S3Refusal(error) }
+        try await request.authority.authorizeCreation(
+            of: name, by: request.requester.principal, deadline: request.deadline)
         // As in us-east-1, the owner may create a bucket again, which makes retries safe.
-        _ = try await mappingErrors { () throws(AccessError) in
-            let limit = try await request.access.buckets.limitBytes(
-                for: name, ownedBy: request.owner, deadline: request.deadline)
-            return try await request.access.buckets.createBucket(
-                name, owner: request.owner, limitBytes: limit, deadline: request.deadline)
-        }
+        let limit = try await request.access.buckets.limitBytes(
+            for: name, ownedBy: request.owner, deadline: request.deadline)
+        _ = try await request.access.buckets.createBucket(
+            name, owner: request.owner, limitBytes: limit, deadline: request.deadline)
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Location", "/\(name)")
         await request.exchange.respond(.ok, headers)
@@ -49,7 +43,7 @@ package enum BucketOperations {
 
     /// Checks a `CreateBucketConfiguration`. Any region is accepted, because a cluster has only
     /// one.
-    private static func check(_ configuration: XMLElement) throws(S3Refusal) {
+    private static func check(_ configuration: XMLElement) throws {
         guard configuration.name == "CreateBucketConfiguration" else {
             throw S3Refusal(.malformedXML)
         }
@@ -59,26 +53,22 @@ package enum BucketOperations {
         }
     }
 
-    static func head(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        _ = try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.bucket(name, deadline: request.deadline)
-        }
+    static func head(_ name: BucketName, _ request: S3Request) async throws {
+        _ = try await request.access.buckets.bucket(name, deadline: request.deadline)
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Content-Type", "application/xml")
         await request.exchange.respond(.ok, headers)
     }
 
-    static func delete(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.deleteBucket(name, deadline: request.deadline)
-        }
+    static func delete(_ name: BucketName, _ request: S3Request) async throws {
+        try await request.access.buckets.deleteBucket(name, deadline: request.deadline)
         await request.respond(.noContent)
     }
 
     /// The region that GetBucketLocation reports as an empty string.
     private static let unnamedRegion = "us-east-1"
 
-    static func getLocation(_: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func getLocation(_: BucketName, _ request: S3Request) async throws {
         var xml = XMLWriter()
         let region = request.region == self.unnamedRegion ? "" : request.region
         xml.element("LocationConstraint", namespace: XMLWriter.s3Namespace) { $0.text(region) }
@@ -97,7 +87,7 @@ package struct BucketListRequest: Equatable, Sendable {
     /// The name of the last bucket on the previous page.
     private let last: String
 
-    package init(_ query: S3Query) throws(S3Refusal) {
+    package init(_ query: S3Query) throws {
         self.prefix = try query.text("prefix")
         self.region = try query.text("bucket-region")
         if let text = try query.text("max-buckets") {

@@ -8,10 +8,9 @@ import Wire
 
 /// GetBucketTagging, PutBucketTagging and DeleteBucketTagging.
 enum BucketTaggingOperations {
-    static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let stored = try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.setting(.tags, of: name, deadline: request.deadline)
-        }
+    static func get(_ name: BucketName, _ request: S3Request) async throws {
+        let stored = try await request.access.buckets.setting(
+            .tags, of: name, deadline: request.deadline)
         guard let stored else { throw S3Refusal(.noSuchTagSet) }
         do throws(FormatError) {
             await request.respond(try TagSet(decoding: stored).document)
@@ -20,23 +19,21 @@ enum BucketTaggingOperations {
         }
     }
 
-    static func put(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func put(_ name: BucketName, _ request: S3Request) async throws {
         let body = try await request.collectBody()
         let tags = try TagSet(document: body)
         try await self.set(tags.isEmpty ? nil : tags.encoded, of: name, request)
     }
 
-    static func delete(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func delete(_ name: BucketName, _ request: S3Request) async throws {
         try await self.set(nil, of: name, request)
     }
 
     private static func set(
         _ value: [UInt8]?, of name: BucketName, _ request: S3Request
-    ) async throws(S3Refusal) {
-        try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.setSetting(
-                .tags, of: name, to: value, deadline: request.deadline)
-        }
+    ) async throws {
+        try await request.access.buckets.setSetting(
+            .tags, of: name, to: value, deadline: request.deadline)
         await request.respond(.noContent)
     }
 }
@@ -64,7 +61,7 @@ enum BucketTaggingOperations {
     /// Parses a `Tagging` document.
     ///
     /// - Throws: `MalformedXML`, or `InvalidTag` for tags that S3 doesn't allow.
-    package init(document: [UInt8]) throws(S3Refusal) {
+    package init(document: [UInt8]) throws {
         let root = try XMLElement.read(request: document)
         guard root.name == "Tagging", let set = root.first("TagSet") else {
             throw S3Refusal(.malformedXML)

@@ -7,30 +7,25 @@ import Primitives
 
 /// GetBucketCors, PutBucketCors and DeleteBucketCors.
 enum CORSOperations {
-    static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let bucket = try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.bucket(name, deadline: request.deadline)
-        }
+    static func get(_ name: BucketName, _ request: S3Request) async throws {
+        let bucket = try await request.access.buckets.bucket(name, deadline: request.deadline)
         guard !bucket.crossOrigin.isEmpty else { throw S3Refusal(.noSuchCORSConfiguration) }
         await request.respond(CORSDocument.text(bucket.crossOrigin))
     }
 
-    static func put(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func put(_ name: BucketName, _ request: S3Request) async throws {
         let body = try await request.collectBody(limitBytes: CORSDocument.limitBytes)
         try await self.set(CORSDocument.read(body), of: name, request, .ok)
     }
 
-    static func delete(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func delete(_ name: BucketName, _ request: S3Request) async throws {
         try await self.set([], of: name, request, .noContent)
     }
 
     private static func set(
         _ rules: [CrossOriginRule], of name: BucketName, _ request: S3Request, _ status: Status
-    ) async throws(S3Refusal) {
-        try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.setCrossOrigin(
-                rules, of: name, deadline: request.deadline)
-        }
+    ) async throws {
+        try await request.access.buckets.setCrossOrigin(rules, of: name, deadline: request.deadline)
         await request.respond(status)
     }
 }
@@ -46,7 +41,7 @@ package enum CORSDocument {
     ///
     /// - Throws: `MalformedXML` if it has no rules or an incomplete one, or `InvalidRequest` for an
     ///   invalid rule or too many rules.
-    package static func read(_ body: [UInt8]) throws(S3Refusal) -> [CrossOriginRule] {
+    package static func read(_ body: [UInt8]) throws -> [CrossOriginRule] {
         let root = try XMLElement.read(request: body)
         guard root.name == "CORSConfiguration", !root.children.isEmpty else {
             throw S3Refusal(.malformedXML)
@@ -62,7 +57,7 @@ package enum CORSDocument {
         return rules
     }
 
-    private static func rule(_ element: XMLElement) throws(S3Refusal) -> CrossOriginRule {
+    private static func rule(_ element: XMLElement) throws -> CrossOriginRule {
         func texts(_ name: String) -> [String] {
             element.children.filter { $0.name == name }.map(\.text)
         }

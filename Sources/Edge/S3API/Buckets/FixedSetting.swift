@@ -33,36 +33,36 @@ package struct FixedSetting: Sendable {
 
     private func route(
         _ method: HTTPSyntax.Method, _ verb: String,
-        _ operation: @escaping @Sendable (S3Request) async throws(S3Refusal) -> Void
+        _ operation: @escaping @Sendable (S3Request) async throws -> Void
     ) -> S3Route {
         guard self.isForObjects else {
             return .bucket(method, self.parameter, verb + self.name) {
-                (_, request) async throws(S3Refusal) in
+                (_, request) in
                 try await operation(request)
             }
         }
         return .object(method, self.parameter, verb + self.name, allowing: ["versionId"]) {
-            (object, request) async throws(S3Refusal) in
+            (object, request) in
             try await request.requireObject(object)
             try await operation(request)
         }
     }
 
-    private func get(_ request: S3Request) async throws(S3Refusal) {
+    private func get(_ request: S3Request) async throws {
         switch self.value {
         case .document(let document): await request.respond(document())
         case .none(let code): throw S3Refusal(code)
         }
     }
 
-    private func put(_ request: S3Request) async throws(S3Refusal) {
+    private func put(_ request: S3Request) async throws {
         let body = try await request.collectBody()
         try self.check(body)
         await request.respond()
     }
 
     /// Throws `NotImplemented` unless a document has the fixed value.
-    package func check(_ body: [UInt8]) throws(S3Refusal) {
+    package func check(_ body: [UInt8]) throws {
         guard let accepts = self.accepts, accepts(try XMLElement.read(request: body)) else {
             var refusal = S3Refusal(
                 .notImplemented, "\(self.name) cannot be changed from its default value")
@@ -72,20 +72,17 @@ package struct FixedSetting: Sendable {
     }
 
     /// Succeeds without effect, since the setting is absent or fixed.
-    private func delete(_ request: S3Request) async throws(S3Refusal) {
+    private func delete(_ request: S3Request) async throws {
         await request.respond(.noContent)
     }
 }
 
 extension S3Request {
     /// Throws unless the object exists in the requested version.
-    func requireObject(_ object: ObjectName) async throws(S3Refusal) {
+    func requireObject(_ object: ObjectName) async throws {
         let version = try self.query.version()
-        _ = try await mappingErrors { () throws(AccessError) in
-            try await self.access.head(
-                HashedObject(object.key, in: object.bucket), version: version,
-                deadline: self.deadline)
-        }
+        _ = try await self.access.head(
+            HashedObject(object.key, in: object.bucket), version: version, deadline: self.deadline)
     }
 }
 

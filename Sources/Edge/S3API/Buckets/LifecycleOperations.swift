@@ -8,32 +8,28 @@ import Primitives
 /// Lifecycle rules (Amazon S3, "Managing the lifecycle of objects"). Only the expiration of
 /// noncurrent versions is implemented.
 enum LifecycleOperations {
-    static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let bucket = try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.bucket(name, deadline: request.deadline)
-        }
+    static func get(_ name: BucketName, _ request: S3Request) async throws {
+        let bucket = try await request.access.buckets.bucket(name, deadline: request.deadline)
         guard let lifetime = bucket.versionLifetime else {
             throw S3Refusal(.noSuchLifecycleConfiguration)
         }
         await request.respond(LifecycleDocument.text(lifetime))
     }
 
-    static func put(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func put(_ name: BucketName, _ request: S3Request) async throws {
         let body = try await request.collectBody()
         try await self.set(LifecycleDocument.read(body), of: name, request, .ok)
     }
 
-    static func delete(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func delete(_ name: BucketName, _ request: S3Request) async throws {
         try await self.set(nil, of: name, request, .noContent)
     }
 
     private static func set(
         _ lifetime: Duration?, of name: BucketName, _ request: S3Request, _ status: Status
-    ) async throws(S3Refusal) {
-        try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.setVersionLifetime(
-                lifetime, of: name, deadline: request.deadline)
-        }
+    ) async throws {
+        try await request.access.buckets.setVersionLifetime(
+            lifetime, of: name, deadline: request.deadline)
         await request.respond(status)
     }
 }
@@ -64,7 +60,7 @@ package enum LifecycleDocument {
     ///
     /// - Throws: `MalformedXML`, or `NotImplemented` for any other rule, so that no client relies
     ///   on it.
-    package static func read(_ body: [UInt8]) throws(S3Refusal) -> Duration {
+    package static func read(_ body: [UInt8]) throws -> Duration {
         let root = try XMLElement.read(request: body)
         guard root.name == "LifecycleConfiguration", let rule = root.first("Rule") else {
             throw S3Refusal(.malformedXML)

@@ -15,11 +15,9 @@ enum PublicAccessOperations {
         "BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets",
     ]
 
-    static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let stored = try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.setting(
-                .publicAccessBlock, of: name, deadline: request.deadline)
-        }
+    static func get(_ name: BucketName, _ request: S3Request) async throws {
+        let stored = try await request.access.buckets.setting(
+            .publicAccessBlock, of: name, deadline: request.deadline)
         var xml = XMLWriter()
         xml.element("PublicAccessBlockConfiguration", namespace: XMLWriter.s3Namespace) { xml in
             for (option, value) in zip(Self.options, stored ?? Self.options.map { _ in 1 }) {
@@ -29,7 +27,7 @@ enum PublicAccessOperations {
         await request.respond(xml)
     }
 
-    static func put(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func put(_ name: BucketName, _ request: S3Request) async throws {
         let document = try XMLElement.read(request: try await request.collectBody())
         let words = Self.options.map { document.first($0)?.text.lowercased() ?? "false" }
         guard document.name == Self.root, words.allSatisfy({ Bool($0) != nil }) else {
@@ -39,17 +37,15 @@ enum PublicAccessOperations {
         try await self.set(values.contains(0) ? values : nil, of: name, request, .ok)
     }
 
-    static func delete(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func delete(_ name: BucketName, _ request: S3Request) async throws {
         try await self.set(nil, of: name, request, .noContent)
     }
 
     private static func set(
         _ value: [UInt8]?, of name: BucketName, _ request: S3Request, _ status: Status
-    ) async throws(S3Refusal) {
-        try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.setSetting(
-                .publicAccessBlock, of: name, to: value, deadline: request.deadline)
-        }
+    ) async throws {
+        try await request.access.buckets.setSetting(
+            .publicAccessBlock, of: name, to: value, deadline: request.deadline)
         await request.respond(status)
     }
 }

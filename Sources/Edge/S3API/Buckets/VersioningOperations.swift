@@ -5,22 +5,18 @@ import ObjectAccess
 
 /// GetBucketVersioning and PutBucketVersioning.
 enum VersioningOperations {
-    static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let bucket = try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.bucket(name, deadline: request.deadline)
-        }
+    static func get(_ name: BucketName, _ request: S3Request) async throws {
+        let bucket = try await request.access.buckets.bucket(name, deadline: request.deadline)
         await request.respond(VersioningDocument.text(bucket.versioning))
     }
 
     private static let documentLimitBytes = 4 << 10
 
-    static func put(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func put(_ name: BucketName, _ request: S3Request) async throws {
         let body = try await request.collectBody(limitBytes: self.documentLimitBytes)
         let versioning = try VersioningDocument.read(body)
-        try await mappingErrors { () throws(AccessError) in
-            try await request.access.buckets.setVersioning(
-                versioning, of: name, deadline: request.deadline)
-        }
+        try await request.access.buckets.setVersioning(
+            versioning, of: name, deadline: request.deadline)
         await request.respond()
     }
 }
@@ -42,7 +38,7 @@ package enum VersioningDocument {
     /// Parses a versioning configuration.
     ///
     /// - Throws: `S3Refusal` if it is malformed or unsupported.
-    package static func read(_ body: [UInt8]) throws(S3Refusal) -> Versioning {
+    package static func read(_ body: [UInt8]) throws -> Versioning {
         let root = try XMLElement.read(request: body)
         guard root.name == "VersioningConfiguration" else { throw S3Refusal(.malformedXML) }
         if root.first("MfaDelete")?.text == "Enabled" {

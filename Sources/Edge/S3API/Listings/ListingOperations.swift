@@ -6,24 +6,21 @@ import ObjectAccess
 import Primitives
 
 enum ListingOperations {
-    static func listObjects(_ bucket: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func listObjects(_ bucket: BucketName, _ request: S3Request) async throws {
         let listing = try ListingRequest(request.query)
         let list = ListObjects(
             bucket: bucket, prefix: listing.prefix, delimiter: listing.delimiter,
             start: listing.start, limit: max(1, listing.maxKeys))
-        var page = try await mappingErrors { () throws(AccessError) in
-            try await request.access.list(list, deadline: request.deadline)
-        }
+        var page = try await request.access.list(list, deadline: request.deadline)
         // With `max-keys=0`, the query only checks that the bucket exists.
         if listing.maxKeys == 0 { page = ObjectPage() }
         await request.respond(listing.document(of: page, in: bucket, owner: request.owner))
     }
 
-    static func listVersions(_ bucket: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func listVersions(_ bucket: BucketName, _ request: S3Request) async throws {
         let listing = try MemberListingRequest<VersionName>(versions: request.query)
-        var page = try await mappingErrors { () throws(AccessError) in
-            try await request.access.list(listing.list(in: bucket), deadline: request.deadline)
-        }
+        var page = try await request.access.list(
+            listing.list(in: bucket), deadline: request.deadline)
         if listing.limit == 0 { page = VersionPage() }
         await request.respond(listing.document(of: page, in: bucket, owner: request.owner))
     }

@@ -19,7 +19,7 @@ package struct ListingRequest: Equatable, Sendable {
         case second(startAfter: [UInt8]?, token: String?)
     }
 
-    package init(_ query: S3Query) throws(S3Refusal) {
+    package init(_ query: S3Query) throws {
         self.prefix = try query.name("prefix") ?? []
         self.delimiter = try query.name("delimiter") ?? []
         self.maxKeys = try query.pageLimit("max-keys")
@@ -65,7 +65,7 @@ package struct ListingRequest: Equatable, Sendable {
 
 extension S3Query {
     /// Returns a parameter that is a key or key prefix. Throws if it is too long.
-    func name(_ parameter: String) throws(S3Refusal) -> [UInt8]? {
+    func name(_ parameter: String) throws -> [UInt8]? {
         guard let text = try self.text(parameter) else { return nil }
         guard text.utf8.count <= CatalogLimits.objectKeyBytes.upperBound else {
             throw S3Refusal(.invalidArgument, "\(parameter) exceeds the maximum key length")
@@ -74,12 +74,12 @@ extension S3Query {
     }
 
     /// Returns a page size parameter, clamped to the maximum.
-    func pageLimit(_ parameter: String) throws(S3Refusal) -> Int {
+    func pageLimit(_ parameter: String) throws -> Int {
         try PageParameter.limit(self.text(parameter), of: parameter)
     }
 
     /// Returns whether keys should be percent-encoded. XML can't represent all of them otherwise.
-    func encodesNames() throws(S3Refusal) -> Bool {
+    func encodesNames() throws -> Bool {
         switch try self.text("encoding-type") {
         case nil, "": return false
         case "url": return true
@@ -91,7 +91,7 @@ extension S3Query {
 /// Parses pagination values from a query or a header.
 enum PageParameter {
     /// Parses a page size, and clamps it to the maximum.
-    static func limit(_ text: String?, of name: String) throws(S3Refusal) -> Int {
+    static func limit(_ text: String?, of name: String) throws -> Int {
         guard let text, !text.isEmpty else { return CatalogLimits.listPage }
         guard let number = Int32(text), number >= 0 else {
             throw S3Refusal(
@@ -101,7 +101,7 @@ enum PageParameter {
     }
 
     /// Parses a part number marker. Returns `nil` to start at the first part.
-    static func partNumber(_ text: String?, of name: String) throws(S3Refusal) -> PartNumber? {
+    static func partNumber(_ text: String?, of name: String) throws -> PartNumber? {
         guard let text, !text.isEmpty, text != "0" else { return nil }
         guard let number = Int(text), number > 0 else {
             throw S3Refusal(.invalidArgument, "Provided \(name) is not an integer")

@@ -24,8 +24,8 @@ package struct MemberListingRequest<Member: WireMessage & Equatable & Sendable>:
     ///   - read: Parses a non-empty value of `marker`, given whether there is a key marker.
     private init(
         _ query: S3Query, limit: String, marker: String,
-        _ read: (String, _ hasKey: Bool) throws(S3Refusal) -> Member?
-    ) throws(S3Refusal) {
+        _ read: (String, _ hasKey: Bool) throws -> Member?
+    ) throws {
         self.prefix = try query.name("prefix") ?? []
         self.delimiter = try query.name("delimiter") ?? []
         self.keyMarker = try query.name("key-marker") ?? []
@@ -56,9 +56,9 @@ package struct MemberListingRequest<Member: WireMessage & Equatable & Sendable>:
 }
 
 extension MemberListingRequest<UploadID> {
-    package init(uploads query: S3Query) throws(S3Refusal) {
+    package init(uploads query: S3Query) throws {
         try self.init(query, limit: "max-uploads", marker: "upload-id-marker") {
-            (text, hasKey) throws(S3Refusal) in
+            (text, hasKey) in
             // The upload marker is ignored without a key marker (Amazon S3 API Reference).
             guard hasKey else { return nil }
             guard let id = UploadID(text: text) else {
@@ -70,9 +70,9 @@ extension MemberListingRequest<UploadID> {
 }
 
 extension MemberListingRequest<VersionName> {
-    package init(versions query: S3Query) throws(S3Refusal) {
+    package init(versions query: S3Query) throws {
         try self.init(query, limit: "max-keys", marker: "version-id-marker") {
-            (text, hasKey) throws(S3Refusal) in
+            (text, hasKey) in
             guard hasKey else {
                 throw S3Refusal(
                     .invalidArgument,

@@ -14,7 +14,7 @@ package enum ObjectAttributeName: String, CaseIterable, Sendable {
     case size = "ObjectSize"
 
     /// Returns the requested attributes. Throws if there are none, or one is unknown.
-    package static func read(_ headers: Headers) throws(S3Refusal) -> Set<ObjectAttributeName> {
+    package static func read(_ headers: Headers) throws -> Set<ObjectAttributeName> {
         let text = String(decoding: headers.joined("x-amz-object-attributes") ?? [], as: UTF8.self)
         var names: Set<ObjectAttributeName> = []
         for word in text.split(separator: ",") {
@@ -51,18 +51,14 @@ package struct ObjectPartPage: Equatable, Sendable {
 
 /// The S3 operation `GetObjectAttributes`.
 package enum AttributesOperation {
-    static func get(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+    static func get(_ object: ObjectName, _ request: S3Request) async throws {
         let names = try ObjectAttributeName.read(request.headers)
         let version = try request.query.version()
         // Open a reader, because the head alone doesn't list the parts.
-        let reader = try await mappingErrors { () throws(AccessError) in
-            try await request.access.read(
-                HashedObject(object.key, in: object.bucket), version: version,
-                on: request.exchange.loop, deadline: request.deadline)
-        }
-        let plan = try mappingRefusals { () throws(Refusal) in
-            try ReadPlan(.head, request.headers, reader.head)
-        }
+        let reader = try await request.access.read(
+            HashedObject(object.key, in: object.bucket), version: version,
+            on: request.exchange.loop, deadline: request.deadline)
+        let plan = try ReadPlan(.head, request.headers, reader.head)
         if case .preconditionFailed = plan { throw S3Refusal(.preconditionFailed) }
         if case .notModified = plan { return await request.respond(.notModified) }
         let parts =
@@ -77,7 +73,7 @@ package enum AttributesOperation {
     /// Returns the requested page of parts, or `nil` unless the object is a multipart upload.
     private static func parts(
         of reader: ObjectReader, _ request: S3Request
-    ) async throws(S3Refusal) -> ObjectPartPage? {
+    ) async throws -> ObjectPartPage? {
         guard ObjectResponse.isMultipart(reader.head), let table = reader.parts else {
             return nil
         }
@@ -87,9 +83,8 @@ package enum AttributesOperation {
             request.headers.text("x-amz-part-number-marker"), of: "x-amz-part-number-marker")
         var parts: [ListedPart] = []
         if let first = marker.map(\.next) ?? .min, limit > 0 {
-            parts = try await mappingErrors { () throws(AccessError) in
-                try await reader.listParts(from: first, limit: limit, deadline: request.deadline)
-            }
+            parts = try await reader.listParts(
+                from: first, limit: limit, deadline: request.deadline)
         }
         return ObjectPartPage(
             partCount: table.partCount, marker: marker, limit: limit, parts: parts)

@@ -6,19 +6,15 @@ import ObjectAccess
 
 /// CopyObject and UploadPartCopy.
 package enum CopyOperations {
-    private static func authorizeSource(
-        _ source: CopySource, _ request: S3Request
-    ) async throws(S3Refusal) {
+    private static func authorizeSource(_ source: CopySource, _ request: S3Request) async throws {
         try await request.authorize(
             "GetObject", .object(source.name), expectation: "x-amz-source-expected-bucket-owner")
     }
 
-    static func copyObject(
-        to target: ObjectName, _ request: S3Request
-    ) async throws(S3Refusal) {
+    static func copyObject(to target: ObjectName, _ request: S3Request) async throws {
         let copy = try CopyRequest(request.headers, to: target)
         try await self.authorizeSource(copy.source, request)
-        let outcome = try await mappingCopyErrors { () throws(AccessError) in
+        let outcome = try await refusingDeleteMarker {
             try await request.access.copy(
                 copy.source, to: target, copy.options, on: request.exchange.loop,
                 deadline: request.deadline, check: copy.refusal(of:))
@@ -34,10 +30,10 @@ package enum CopyOperations {
 
     static func copyPart(
         _ number: PartNumber, of upload: UploadID, of target: ObjectName, _ request: S3Request
-    ) async throws(S3Refusal) {
+    ) async throws {
         let copy = try PartCopyRequest(request.headers)
         try await self.authorizeSource(copy.source, request)
-        let outcome = try await mappingCopyErrors { () throws(AccessError) in
+        let outcome = try await refusingDeleteMarker {
             try await request.access.copyPart(
                 number, of: upload, of: target, from: copy.source, on: request.exchange.loop,
                 deadline: request.deadline, choose: copy.range(of:))
@@ -63,15 +59,9 @@ package enum CopyOperations {
     }
 }
 
-/// Like `mappingErrors`, but reports a delete marker as an invalid copy source.
-private func mappingCopyErrors<Value>(
-    _ work: () async throws(AccessError) -> Value
-) async throws(S3Refusal) -> Value {
-    do throws(AccessError) { return try await work() } catch {
-        if case .isDeleteMarker = error {
-            throw S3Refusal(
-                .invalidRequest, "The copy source is a delete marker")
-        }
-        throw S3Refusal(of: error)
+/// Runs a copy, and reports a delete marker as an invalid source.
+private func refusingDeleteMarker<Value>(_ copy: () async throws -> Value) async throws -> Value {
+    do { return try await copy() } catch AccessError.isDeleteMarker {
+        throw S3Refusal(.invalidRequest, "The copy source is a delete marker")
     }
 }

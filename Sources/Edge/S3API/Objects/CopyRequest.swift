@@ -14,7 +14,7 @@ package struct CopyRequest: Sendable {
     ///
     /// - Throws: If a header is malformed or unsupported, or the request would copy an object onto
     ///   itself unchanged.
-    package init(_ headers: Headers, to target: ObjectName) throws(S3Refusal) {
+    package init(_ headers: Headers, to target: ObjectName) throws {
         try PutRequest.refuseUnknown(headers, mayCopy: true)
         if headers.stated("x-amz-copy-source-range") != nil {
             throw S3Refusal(
@@ -22,13 +22,9 @@ package struct CopyRequest: Sendable {
         }
         self.source = try Self.source(headers)
         self.conditions = try Self.conditions(headers)
-        self.options.precondition = try mappingRefusals { () throws(Refusal) in
-            try ObjectPrecondition(headers)
-        }
+        self.options.precondition = try ObjectPrecondition(headers)
         if try Self.replacesMetadata(headers) {
-            self.options.attributes = try mappingRefusals { () throws(Refusal) in
-                try ObjectAttributes(headers)
-            }
+            self.options.attributes = try ObjectAttributes(headers)
         } else if self.source == CopySource(target), !Self.changesSomething(headers) {
             throw S3Refusal(
                 .invalidRequest,
@@ -50,7 +46,7 @@ package struct CopyRequest: Sendable {
 
     /// Parses `x-amz-copy-source`: a percent-encoded `bucket/key`, with an optional leading slash
     /// and `?versionId=`.
-    package static func source(_ headers: Headers) throws(S3Refusal) -> CopySource {
+    package static func source(_ headers: Headers) throws -> CopySource {
         guard let value = headers.combined("x-amz-copy-source") else { throw self.malformedSource }
         let parts = value.split(
             separator: UInt8(ascii: "?"), maxSplits: 1, omittingEmptySubsequences: false)
@@ -67,7 +63,7 @@ package struct CopyRequest: Sendable {
     }
 
     /// Parses the `x-amz-copy-source-if-…` headers.
-    package static func conditions(_ headers: Headers) throws(S3Refusal) -> Conditions {
+    package static func conditions(_ headers: Headers) throws -> Conditions {
         var conditions = Conditions()
         conditions.match = try self.tags(headers.joined("x-amz-copy-source-if-match"))
         conditions.noneMatch = try self.tags(headers.joined("x-amz-copy-source-if-none-match"))
@@ -78,7 +74,7 @@ package struct CopyRequest: Sendable {
         return conditions
     }
 
-    private static func tags(_ value: [UInt8]?) throws(S3Refusal) -> ETagList? {
+    private static func tags(_ value: [UInt8]?) throws -> ETagList? {
         guard let value else { return nil }
         guard let list = ETagList(value[...]) else {
             throw S3Refusal(.invalidArgument, "An x-amz-copy-source-if header is malformed")
@@ -86,7 +82,7 @@ package struct CopyRequest: Sendable {
         return list
     }
 
-    private static func replacesMetadata(_ headers: Headers) throws(S3Refusal) -> Bool {
+    private static func replacesMetadata(_ headers: Headers) throws -> Bool {
         switch headers.text("x-amz-metadata-directive") {
         case nil, "COPY": return false
         case "REPLACE": return true
@@ -106,7 +102,7 @@ extension Conditions {
     /// 412.
     package func refusal(ofCopying head: ObjectHead) -> S3Refusal? {
         let current: Validators
-        do throws(Refusal) { current = try Validators(of: head) } catch { return S3Refusal(error) }
+        do { current = try Validators(of: head) } catch { return S3Refusal(of: error) }
         switch self.verdict(for: .get, current: current) {
         case .proceed: return nil
         case .notModified, .failed: return S3Refusal(.preconditionFailed)

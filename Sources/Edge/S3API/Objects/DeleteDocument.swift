@@ -23,7 +23,7 @@ package struct DeleteDocument: Equatable, Sendable {
     package let items: [Item]
     package let isQuiet: Bool
 
-    package init(_ body: [UInt8]) throws(S3Refusal) {
+    package init(_ body: [UInt8]) throws {
         let root = try XMLElement.read(request: body)
         let objects = root.children.filter { $0.name == "Object" }
         guard root.name == "Delete", (1...Self.maxKeys).contains(objects.count) else {
@@ -48,7 +48,7 @@ package struct DeleteDocument: Equatable, Sendable {
         self.items = items
     }
 
-    private static func precondition(_ text: String?) throws(S3Refusal) -> ObjectPrecondition {
+    private static func precondition(_ text: String?) throws -> ObjectPrecondition {
         guard let text, !text.isEmpty else { return .none }
         if text == "*" { return .present }
         let bare =

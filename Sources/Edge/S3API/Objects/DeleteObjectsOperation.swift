@@ -8,7 +8,7 @@ enum DeleteObjectsOperation {
     /// The maximum number of concurrent deletions per request.
     private static let deletesInFlight = 16
 
-    static func delete(_ bucket: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func delete(_ bucket: BucketName, _ request: S3Request) async throws {
         let body = try await request.collectBody(limitBytes: DeleteDocument.limitBytes)
         let document = try DeleteDocument(body)
         let outcomes = await self.delete(document.items, in: bucket, request)

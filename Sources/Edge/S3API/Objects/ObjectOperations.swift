@@ -8,23 +8,21 @@ import Signing
 /// The S3 operations on a single object.
 package enum ObjectOperations {
     /// Serves GetObject and HeadObject.
-    static func get(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+    static func get(_ object: ObjectName, _ request: S3Request) async throws {
         try self.refuseCustomerKeys(request.headers)
         var response = ObjectResponse()
         response.version = try request.query.version()
         response.includesVersion = true
-        response.overrides = try mappingRefusals { () throws(Refusal) in
-            try ResponseOverrides.read(request.exchange.head.query)
-        }
+        response.overrides = try ResponseOverrides.read(request.exchange.head.query)
         if request.query.contains("partNumber") { response.part = try request.query.partNumber() }
         response.includesChecksums =
             request.headers.text("x-amz-checksum-mode")?.uppercased() == "ENABLED"
-        do throws(Refusal) {
+        do {
             try await response.serve(
                 HashedObject(object.key, in: object.bucket), of: request.access,
                 to: request.exchange)
         } catch {
-            throw S3Refusal(await self.addDeleteMarker(of: object, to: error, request))
+            throw await self.addDeleteMarker(of: object, to: Refusal(of: error), request)
         }
     }
 
@@ -48,7 +46,7 @@ package enum ObjectOperations {
     }
 
     /// Rejects SSE-C headers. The cluster always encrypts objects with its own keys.
-    static func refuseCustomerKeys(_ headers: Headers) throws(S3Refusal) {
+    static func refuseCustomerKeys(_ headers: Headers) throws {
         for index in 0..<headers.count {
             let name = headers.name(at: index)
             if name.starts(with: "x-amz-server-side-encryption-customer-".utf8) {
@@ -58,7 +56,7 @@ package enum ObjectOperations {
         }
     }
 
-    static func put(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+    static func put(_ object: ObjectName, _ request: S3Request) async throws {
         if request.headers.contains("x-amz-copy-source") {
             return try await CopyOperations.copyObject(to: object, request)
         }
@@ -90,28 +88,22 @@ package enum ObjectOperations {
         "x-amz-if-match-last-modified-time", "x-amz-if-match-size",
     ]
 
-    static func delete(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+    static func delete(_ object: ObjectName, _ request: S3Request) async throws {
         for name in self.unknownConditions where request.headers.stated(name) != nil {
-            throw .notImplemented(header: name)
+            throw S3Refusal.notImplemented(header: name)
         }
-        let precondition = try mappingRefusals { () throws(Refusal) in
-            try ObjectPrecondition(request.headers)
-        }
+        let precondition = try ObjectPrecondition(request.headers)
         var headers = request.exchange.makeHeaders()
         if let version = try request.query.version() {
             guard precondition == .none else { throw self.versionWithCondition }
-            let wasMarker = try await mappingErrors { () throws(AccessError) in
-                try await request.access.delete(
-                    version, of: object.key, in: object.bucket, deadline: request.deadline)
-            }
+            let wasMarker = try await request.access.delete(
+                version, of: object.key, in: object.bucket, deadline: request.deadline)
             headers.add(version)
             if wasMarker { headers.addChecked("x-amz-delete-marker", "true") }
         } else {
-            let deletion = try await mappingErrors { () throws(AccessError) in
-                try await request.access.delete(
-                    object.key, in: object.bucket, precondition: precondition,
-                    deadline: request.deadline)
-            }
+            let deletion = try await request.access.delete(
+                object.key, in: object.bucket, precondition: precondition,
+                deadline: request.deadline)
             if case .hidden(let marker) = deletion { headers.add(deleteMarker: marker) }
         }
         await request.exchange.respond(.noContent, headers)

@@ -12,7 +12,7 @@ package struct PostForm: Equatable, Sendable {
     /// The name of the uploaded file, without its directory.
     package let fileName: String
 
-    package init(_ fields: [(name: String, value: [UInt8])], fileName: String) throws(S3Refusal) {
+    package init(_ fields: [(name: String, value: [UInt8])], fileName: String) throws {
         self.fileName = String(
             fileName.utf8.split(whereSeparator: { [0x2f, 0x5c].contains($0) }).last.map {
                 Substring($0)
@@ -38,7 +38,7 @@ package struct PostForm: Equatable, Sendable {
 
     /// Returns the object's key, with `${filename}` substituted. Throws if it is missing or
     /// invalid.
-    package func key() throws(S3Refusal) -> ObjectKey {
+    package func key() throws -> ObjectKey {
         guard let pattern = self["key"], !pattern.isEmpty else {
             throw S3Refusal(.invalidArgument, "Bucket POST must contain a field named 'key'.")
         }
@@ -73,7 +73,7 @@ package struct PostForm: Equatable, Sendable {
     ]
 
     /// Converts the form to the head of an equivalent PUT, so that one parser handles both.
-    package func putHead() throws(S3Refusal) -> RequestHead {
+    package func putHead() throws -> RequestHead {
         if let tags = self["tagging"], !tags.isEmpty,
             try !TagSet(document: Array(tags.utf8)).isEmpty
         {

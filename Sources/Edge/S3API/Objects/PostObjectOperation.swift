@@ -20,7 +20,7 @@ package enum PostObjectOperation {
 
     /// Rejects a POST that isn't a form. Forms bypass the route table, since they authenticate
     /// differently.
-    static func refuse(_: BucketName, _: S3Request) async throws(S3Refusal) {
+    static func refuse(_: BucketName, _: S3Request) async throws {
         throw S3Refusal(
             .preconditionFailed, "Bucket POST must be of the enclosure-type multipart/form-data")
     }
@@ -28,7 +28,7 @@ package enum PostObjectOperation {
     static func post(
         _ exchange: APIExchange, _ access: ObjectAccess, _ authority: Authority,
         _ authenticator: RequestAuthenticator
-    ) async throws(S3Refusal) {
+    ) async throws {
         let call = try S3Call(
             exchange.head.method, path: exchange.path, query: S3Query(exchange.head.query))
         // Reveal nothing to a client without a valid signature.
@@ -39,21 +39,15 @@ package enum PostObjectOperation {
         let file = FormFile(ExchangeBody(exchange), decoder)
         let form = try await file.readFields()
         guard let policyText = form["policy"] else { throw S3Refusal(.accessDenied) }
-        let signer: Principal
-        do throws(Refusal) {
-            signer = try await authenticator.signer(
-                ofPolicy: policyText, { form[$0] }, for: exchange)
-        } catch { throw S3Refusal(error) }
+        let signer = try await authenticator.signer(
+            ofPolicy: policyText, { form[$0] }, for: exchange)
         let key = try form.key()
         let policy = try PostPolicy(policyText)
         try policy.check(form.policyFields(key: key, in: bucket), at: authenticator.wallClock)
         guard let lengths = policy.lengths else { throw S3Refusal(.entityTooLarge) }
         file.allowed = lengths
         let object = ObjectName(bucket: bucket, key: key)
-        do throws(Refusal) {
-            try await authority.authorize(
-                signer, to: call.route.name, .object(object), for: exchange)
-        } catch { throw S3Refusal(error) }
+        try await authority.authorize(signer, to: call.route.name, .object(object), for: exchange)
 
         if let expected = form["x-amz-expected-bucket-owner"], !expected.isEmpty,
             expected != signer.owner.text
@@ -133,17 +127,14 @@ package final class FormFile: BodySource {
     }
 
     /// Reads the fields before the file. Call it once, before reading the file.
-    package func readFields() async throws(S3Refusal) -> PostForm {
+    package func readFields() async throws -> PostForm {
         var fields: [(name: String, value: [UInt8])] = []
         while true {
             switch try self.formEvent() {
             case .field(let name, let value): fields.append((name, value))
             case .fileBegan(let name): return try PostForm(fields, fileName: name)
             case .needsMore:
-                let bytes: [UInt8]
-                do throws(BodyError) {
-                    bytes = try await self.source.next(upTo: Self.inputBytes)
-                } catch { throw S3Refusal(of: error) }
+                let bytes = try await self.source.next(upTo: Self.inputBytes)
                 guard !bytes.isEmpty else { throw S3Refusal(.malformedForm) }
                 self.decoder.take(bytes)
             case .fileBytes, .fileEnded, .part, .ended: throw S3Refusal(.malformedForm)
@@ -178,10 +169,10 @@ package final class FormFile: BodySource {
     }
 
     private func nextEvent() throws(BodyError) -> MultipartDecoder.Event {
-        do throws(S3Refusal) { return try self.formEvent() } catch { throw self.refused(error) }
+        do { return try self.formEvent() } catch { throw self.refused(S3Refusal(of: error)) }
     }
 
-    private func formEvent() throws(S3Refusal) -> MultipartDecoder.Event {
+    private func formEvent() throws -> MultipartDecoder.Event {
         do throws(MultipartError) { return try self.decoder.next() } catch {
             switch error {
             case .malformed: throw S3Refusal(.malformedForm)

@@ -19,7 +19,7 @@ package struct PostPolicy: Equatable, Sendable {
     /// Parses a form's `policy` field, which is Base64-encoded JSON.
     ///
     /// - Throws: `InvalidPolicyDocument` if it is malformed.
-    package init(_ text: String) throws(S3Refusal) {
+    package init(_ text: String) throws {
         guard let bytes = Base64.decode(text) else {
             throw S3Refusal(.invalidPolicyDocument, "Invalid Policy: it is not Base64.")
         }
@@ -48,9 +48,7 @@ package struct PostPolicy: Equatable, Sendable {
     ///   `bucket`.
     /// - Throws: `AccessDenied` if the policy has expired, a condition fails, or a field has no
     ///   condition.
-    package func check(_ fields: [(name: String, value: String)], at now: Timestamp)
-        throws(S3Refusal)
-    {
+    package func check(_ fields: [(name: String, value: String)], at now: Timestamp) throws {
         guard now <= self.expiration else {
             throw S3Refusal(.accessDenied, "Invalid according to Policy: Policy expired.")
         }

@@ -23,9 +23,9 @@ package struct PutRequest: Sendable {
     package init(
         _ head: RequestHead, payload: SigV4Payload, mayLackLength: Bool = false,
         statesChecksum: Bool = true
-    ) throws(S3Refusal) {
+    ) throws {
         try Self.refuseUnknown(head.headers)
-        self.options = try mappingRefusals { () throws(Refusal) in try PutOptions(head) }
+        self.options = try PutOptions(head)
         if !mayLackLength, head.framing == .none, !head.headers.contains("content-length") {
             throw S3Refusal(.missingContentLength)
         }
@@ -50,7 +50,7 @@ package struct PutRequest: Sendable {
     ///
     /// The edge splits the body there, verifies each chunk, and skips those that the bucket already
     /// has.
-    package static func statedChunks(_ headers: Headers) throws(S3Refusal) -> [DeclaredChunk] {
+    package static func statedChunks(_ headers: Headers) throws -> [DeclaredChunk] {
         guard let value = headers.joined("x-holdfast-chunk-sha256") else { return [] }
         var chunks: [DeclaredChunk] = []
         for item in value.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false) {
@@ -70,9 +70,7 @@ package struct PutRequest: Sendable {
     }
 
     /// Reads the headers of an `aws-chunked` body: its decoded length and its trailer.
-    private mutating func readChunked(
-        _ headers: Headers, withTrailer: Bool
-    ) throws(S3Refusal) {
+    private mutating func readChunked(_ headers: Headers, withTrailer: Bool) throws {
         guard let text = headers.text("x-amz-decoded-content-length"), let length = UInt64(text)
         else { throw S3Refusal(.missingContentLength) }
         self.options.stated.sizeBytes = length
@@ -96,7 +94,7 @@ package struct PutRequest: Sendable {
         return ChecksumAlgorithm.allCases.first { $0.name == word }
     }
 
-    private mutating func readChecksum(_ headers: Headers) throws(S3Refusal) {
+    private mutating func readChecksum(_ headers: Headers) throws {
         var found: ObjectChecksum?
         for index in 0..<headers.count {
             let name = String(decoding: headers.name(at: index), as: UTF8.self)
@@ -122,7 +120,7 @@ package struct PutRequest: Sendable {
 
     /// Assigns the verification of a checksum to `DeclaredBody` if that computes it anyway, and
     /// otherwise to `S3RequestBody`.
-    private mutating func state(_ checksum: ObjectChecksum) throws(S3Refusal) {
+    private mutating func state(_ checksum: ObjectChecksum) throws {
         switch checksum.algorithm {
         case .crc32: self.options.stated.crc32 = checksum.value
         case .crc32c: self.options.stated.crc32c = checksum.value
@@ -145,7 +143,7 @@ package struct PutRequest: Sendable {
     }
 
     /// Verifies a buffered body against its declared length and checksums.
-    func check(_ body: [UInt8]) throws(S3Refusal) {
+    func check(_ body: [UInt8]) throws {
         let stated = self.options.stated
         if let size = stated.sizeBytes, size != UInt64(body.count) {
             throw S3Refusal(.incompleteBody)
@@ -172,17 +170,15 @@ package struct PutRequest: Sendable {
         "x-amz-server-side-encryption-aws-kms-key-id", "x-amz-server-side-encryption-context",
     ]
 
-    static func refuseUnknown(
-        _ headers: Headers, mayCopy: Bool = false
-    ) throws(S3Refusal) {
+    static func refuseUnknown(_ headers: Headers, mayCopy: Bool = false) throws {
         for name in self.unknown where headers.stated(name) != nil {
-            throw .notImplemented(header: name)
+            throw S3Refusal.notImplemented(header: name)
         }
         if !mayCopy, headers.contains("x-amz-copy-source") {
-            throw .notImplemented(header: "x-amz-copy-source")
+            throw S3Refusal.notImplemented(header: "x-amz-copy-source")
         }
         if let hold = headers.stated("x-amz-object-lock-legal-hold"), hold != "OFF" {
-            throw .notImplemented(header: "x-amz-object-lock-legal-hold")
+            throw S3Refusal.notImplemented(header: "x-amz-object-lock-legal-hold")
         }
         try ACLOperations.check(headers)
         try ObjectOperations.refuseCustomerKeys(headers)
@@ -196,9 +192,9 @@ package struct PutRequest: Sendable {
 
     /// Rejects conditions on the early steps of a multipart upload. They are only checked on
     /// completion, and ignoring one could store what the client wants to prevent.
-    static func refuseConditions(_ headers: Headers) throws(S3Refusal) {
+    static func refuseConditions(_ headers: Headers) throws {
         for name: StaticString in ["if-match", "if-none-match"] where headers.contains(name) {
-            throw .notImplemented(header: name)
+            throw S3Refusal.notImplemented(header: name)
         }
     }
 }

@@ -20,7 +20,7 @@ package struct ChosenParts: Equatable, Sendable {
     /// - Throws: `InvalidPart` if a part is missing or differs, or `EntityTooSmall`.
     package init(
         _ document: CompleteDocument, of stored: [ListedPart], checksum: UploadChecksum?
-    ) throws(S3Refusal) {
+    ) throws {
         var parts: [ListedPart] = []
         var rest = stored[...]
         for named in document.parts {

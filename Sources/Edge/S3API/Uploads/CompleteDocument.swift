@@ -23,7 +23,7 @@ package struct CompleteDocument: Equatable, Sendable {
     /// Parses the body.
     ///
     /// - Throws: `MalformedXML`, or `InvalidPartOrder` unless the part numbers ascend.
-    package init(_ body: [UInt8]) throws(S3Refusal) {
+    package init(_ body: [UInt8]) throws {
         let root = try XMLElement.read(
             request: body,
             elementLimit: 1 + Int(CatalogLimits.partsPerUpload) * Self.elementsPerPart)
@@ -56,7 +56,7 @@ package struct CompleteDocument: Equatable, Sendable {
         return String(tag.dropFirst().dropLast())
     }
 
-    private static func checksum(of part: XMLElement) throws(S3Refusal) -> ObjectChecksum? {
+    private static func checksum(of part: XMLElement) throws -> ObjectChecksum? {
         for algorithm in ChecksumAlgorithm.allCases {
             guard let text = part.first("Checksum\(algorithm.name.uppercased())")?.text else {
                 continue

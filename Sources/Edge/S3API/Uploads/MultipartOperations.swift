@@ -9,16 +9,14 @@ import Signing
 /// Multipart uploads (Amazon S3 API Reference, "Uploading and copying objects using multipart
 /// upload").
 enum MultipartOperations {
-    static func create(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+    static func create(_ object: ObjectName, _ request: S3Request) async throws {
         try PutRequest.refuseConditions(request.headers)
         let put = try PutRequest(
             request.exchange.head, payload: request.requester.payload, mayLackLength: true)
         let checksum = try UploadChecksum.read(request.headers)
-        let upload = try await mappingErrors { () throws(AccessError) in
-            try await request.access.openUpload(
-                of: object.key, in: object.bucket, attributes: put.options.attributes,
-                checksum: checksum, deadline: request.deadline)
-        }
+        let upload = try await request.access.openUpload(
+            of: object.key, in: object.bucket, attributes: put.options.attributes,
+            checksum: checksum, deadline: request.deadline)
         var headers = request.exchange.makeHeaders()
         if let checksum {
             headers.addChecked(
@@ -30,7 +28,7 @@ enum MultipartOperations {
     }
 
     /// Serves UploadPart and UploadPartCopy.
-    static func putPart(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+    static func putPart(_ object: ObjectName, _ request: S3Request) async throws {
         let upload = try request.query.uploadID()
         let number = try request.query.partNumber()
         try PutRequest.refuseConditions(request.headers)
@@ -56,21 +54,17 @@ enum MultipartOperations {
         await request.exchange.respond(.ok, headers)
     }
 
-    static func listParts(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+    static func listParts(_ object: ObjectName, _ request: S3Request) async throws {
         let upload = UploadName(bucket: object.bucket, id: try request.query.uploadID())
         let limit = try request.query.pageLimit("max-parts")
         let marker = try PageParameter.partNumber(
             request.query.text("part-number-marker"), of: "part-number-marker")
-        let state = try await mappingErrors { () throws(AccessError) in
-            try await request.access.upload(
-                upload.id, of: object.key, in: upload.bucket, deadline: request.deadline)
-        }
+        let state = try await request.access.upload(
+            upload.id, of: object.key, in: upload.bucket, deadline: request.deadline)
         guard case .open(let opened, _) = state else { throw S3Refusal(.noSuchUpload) }
-        var page = try await mappingErrors { () throws(AccessError) in
-            try await request.access.listParts(
-                of: upload.id, in: upload.bucket, after: marker, limit: max(1, limit),
-                deadline: request.deadline)
-        }
+        var page = try await request.access.listParts(
+            of: upload.id, in: upload.bucket, after: marker, limit: max(1, limit),
+            deadline: request.deadline)
         // With `max-parts=0`, the query only checks that the upload exists.
         if limit == 0 { page = UploadPartPage(revision: page.revision) }
         await request.respond(
@@ -79,30 +73,24 @@ enum MultipartOperations {
                 limit: limit, owner: request.owner))
     }
 
-    static func complete(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+    static func complete(_ object: ObjectName, _ request: S3Request) async throws {
         let upload = try request.query.uploadID()
-        let precondition = try mappingRefusals { () throws(Refusal) in
-            try ObjectPrecondition(request.headers)
-        }
+        let precondition = try ObjectPrecondition(request.headers)
         let stated = try DeclaredCompletion(request.headers)
         // The checksum headers describe the object, not this request's body.
         let body = try await request.collectBody(
             limitBytes: CompleteDocument.limitBytes, statesChecksum: false)
         let document = try CompleteDocument(body)
-        let outcome = try await mappingErrors { () throws(AccessError) in
-            try await request.access.completeUpload(
-                upload, of: object.key, in: object.bucket, on: request.exchange.loop,
-                deadline: request.deadline
-            ) { (contents) -> Result<UploadCompletion, S3Refusal> in
-                do throws(S3Refusal) {
-                    try stated.check(contents.upload.checksum)
-                    let chosen = try ChosenParts(
-                        document, of: contents.parts, checksum: contents.upload.checksum)
-                    try stated.check(chosen)
-                    return .success(chosen.completion(precondition))
-                } catch {
-                    return .failure(error)
-                }
+        let outcome = try await request.access.completeUpload(
+            upload, of: object.key, in: object.bucket, on: request.exchange.loop,
+            deadline: request.deadline
+        ) { (contents) -> Result<UploadCompletion, any Error> in
+            Result {
+                try stated.check(contents.upload.checksum)
+                let chosen = try ChosenParts(
+                    document, of: contents.parts, checksum: contents.upload.checksum)
+                try stated.check(chosen)
+                return chosen.completion(precondition)
             }
         }
         let completed = try outcome.get()
@@ -115,39 +103,33 @@ enum MultipartOperations {
                 etag: completed.etag.text, checksums: completed.checksums), headers)
     }
 
-    static func abort(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+    static func abort(_ object: ObjectName, _ request: S3Request) async throws {
         let upload = try request.query.uploadID()
         if let text = request.headers.combined("x-amz-if-match-initiated-time"), !text.isEmpty {
             try await self.checkOpened(upload, of: object, at: text[...], request)
         }
-        try await mappingErrors { () throws(AccessError) in
-            try await request.access.abortUpload(
-                upload, of: object.key, in: object.bucket, deadline: request.deadline)
-        }
+        try await request.access.abortUpload(
+            upload, of: object.key, in: object.bucket, deadline: request.deadline)
         await request.respond(.noContent)
     }
 
     /// Throws unless the upload was created in the second that the client names.
     private static func checkOpened(
         _ upload: UploadID, of object: ObjectName, at text: ArraySlice<UInt8>, _ request: S3Request
-    ) async throws(S3Refusal) {
+    ) async throws {
         guard let time = HTTPDate.parse(text) else {
             throw S3Refusal(.invalidArgument, "x-amz-if-match-initiated-time is not a valid date")
         }
-        let state = try await mappingErrors { () throws(AccessError) in
-            try await request.access.upload(
-                upload, of: object.key, in: object.bucket, deadline: request.deadline)
-        }
+        let state = try await request.access.upload(
+            upload, of: object.key, in: object.bucket, deadline: request.deadline)
         guard case .open(let opened, _) = state else { throw S3Refusal(.noSuchUpload) }
         guard opened.opened.seconds == time.seconds else { throw S3Refusal(.preconditionFailed) }
     }
 
-    static func list(_ bucket: BucketName, _ request: S3Request) async throws(S3Refusal) {
+    static func list(_ bucket: BucketName, _ request: S3Request) async throws {
         let listing = try MemberListingRequest<UploadID>(uploads: request.query)
-        var page = try await mappingErrors { () throws(AccessError) in
-            try await request.access.listUploads(
-                listing.list(in: bucket), deadline: request.deadline)
-        }
+        var page = try await request.access.listUploads(
+            listing.list(in: bucket), deadline: request.deadline)
         if listing.limit == 0 { page = UploadPage() }
         await request.respond(
             UploadDocuments.listing(of: page, in: bucket, listing, owner: request.owner))
@@ -160,7 +142,7 @@ struct DeclaredCompletion {
     private let checksums: [(algorithm: ChecksumAlgorithm, text: String)]
     private let kind: UploadChecksum.Kind?
 
-    init(_ headers: Headers) throws(S3Refusal) {
+    init(_ headers: Headers) throws {
         if let text = headers.text("x-amz-mp-object-size") {
             guard let size = UInt64(text) else {
                 throw S3Refusal(.invalidRequest, "x-amz-mp-object-size is not a valid size")
@@ -181,7 +163,7 @@ struct DeclaredCompletion {
                 (algorithm, String(decoding: headers.value(at: index), as: UTF8.self)))
         }
         self.checksums = checksums
-        self.kind = try headers.stated("x-amz-checksum-type").map { text throws(S3Refusal) in
+        self.kind = try headers.stated("x-amz-checksum-type").map { text in
             guard let kind = UploadChecksum.Kind(text: text.uppercased()) else {
                 throw S3Refusal(
                     .invalidRequest, "Value for x-amz-checksum-type header is invalid")
@@ -191,7 +173,7 @@ struct DeclaredCompletion {
     }
 
     /// Throws if the declared checksum type differs from the upload's.
-    func check(_ checksum: UploadChecksum?) throws(S3Refusal) {
+    func check(_ checksum: UploadChecksum?) throws {
         guard let kind = self.kind, let checksum, checksum.kind != kind else { return }
         throw S3Refusal(
             .badDigest,
@@ -199,7 +181,7 @@ struct DeclaredCompletion {
                 + kind.text)
     }
 
-    func check(_ chosen: ChosenParts) throws(S3Refusal) {
+    func check(_ chosen: ChosenParts) throws {
         if let size = self.sizeBytes, size != chosen.sizeBytes {
             throw S3Refusal(
                 .invalidRequest,

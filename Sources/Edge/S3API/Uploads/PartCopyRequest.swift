@@ -11,7 +11,7 @@ package struct PartCopyRequest: Sendable {
     /// The first and last byte to copy, or `nil` for the whole object.
     private let bytes: ClosedRange<UInt64>?
 
-    package init(_ headers: Headers) throws(S3Refusal) {
+    package init(_ headers: Headers) throws {
         self.source = try CopyRequest.source(headers)
         self.conditions = try CopyRequest.conditions(headers)
         guard let text = headers.text("x-amz-copy-source-range") else {

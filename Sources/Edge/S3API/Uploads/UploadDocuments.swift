@@ -161,7 +161,7 @@ extension UploadChecksum.Kind {
 extension UploadChecksum {
     /// Parses the checksum headers of CreateMultipartUpload: the algorithm, and how the parts'
     /// checksums are combined (Amazon S3, "Checking object integrity").
-    static func read(_ headers: Headers) throws(S3Refusal) -> UploadChecksum? {
+    static func read(_ headers: Headers) throws -> UploadChecksum? {
         let kindText = headers.text("x-amz-checksum-type")?.uppercased()
         guard let name = headers.text("x-amz-checksum-algorithm")?.lowercased() else {
             guard kindText == nil else {

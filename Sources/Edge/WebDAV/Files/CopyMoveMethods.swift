@@ -10,27 +10,25 @@ package enum CopyMoveMethods {
     /// The timeout for each item of a copied folder.
     private static let stepTimeout: Duration = .seconds(30)
 
-    static func copy(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func copy(_ request: DAVRequest, _ path: DAVPath) async throws {
         try await self.transfer(request, path, isMove: false)
     }
 
-    static func move(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func move(_ request: DAVRequest, _ path: DAVPath) async throws {
         try await self.transfer(request, path, isMove: true)
     }
 
     /// Resolves the `Destination` header.
     ///
     /// - Throws: `DAVProblem` if it is missing or can't be resolved.
-    package static func destination(_ request: DAVRequest) async throws(DAVProblem) -> DAVPath {
+    package static func destination(_ request: DAVRequest) async throws -> DAVPath {
         try await request.locate(self.destinationPath(request))
     }
 
-    private static func destinationPath(
-        _ request: DAVRequest
-    ) throws(DAVProblem) -> ArraySlice<UInt8> {
+    private static func destinationPath(_ request: DAVRequest) throws -> ArraySlice<UInt8> {
         guard let text = request.head.headers.stated("destination"),
             let (host, path) = DAVPath.path(ofURL: text)
-        else { throw .malformed("Destination must be a URL") }
+        else { throw DAVProblem.malformed("Destination must be a URL") }
         if let host, !request.exchange.isOwnHost(host) {
             throw DAVProblem(.badGateway, "Destination must be on this server")
         }
@@ -39,11 +37,11 @@ package enum CopyMoveMethods {
 
     private static func transfer(
         _ request: DAVRequest, _ path: DAVPath, isMove: Bool
-    ) async throws(DAVProblem) {
+    ) async throws {
         let source = try await request.target(path, withFolder: false)
         let quirks = ClientQuirks(request.head)
         guard let place = source.place, quirks.matches(place, by: source.path) else {
-            throw .notFound
+            throw DAVProblem.notFound
         }
         if isMove, let mount = path.mount, path.isMount {
             let destination = try await request.locate(
@@ -66,7 +64,9 @@ package enum CopyMoveMethods {
         guard isRenamed || target.place == nil || overwrites else {
             throw DAVProblem(.preconditionFailed, "The destination already exists")
         }
-        guard target.place != nil || target.folder?.item.isFolder == true else { throw .noFolder }
+        guard target.place != nil || target.folder?.item.isFolder == true else {
+            throw DAVProblem.noFolder
+        }
         let isInside = target.drive == source.drive && target.ancestors.contains(place.item.number)
         guard isSame || !isInside else { throw DAVProblem(DriveRefusal.insideItself) }
         try await request.checkConditions(source)
@@ -83,7 +83,7 @@ package enum CopyMoveMethods {
             removed = replaced
         }
         let result: LocatedItem
-        do throws(DAVProblem) {
+        do {
             result =
                 isMove
                 ? try await self.move(source, to: target, if: precondition, request)
@@ -93,7 +93,8 @@ package enum CopyMoveMethods {
         } catch {
             if let removed { await self.restore(removed, in: target.drive, request) }
             // The destination has appeared since it was looked up. Only MKCOL answers 405 then.
-            throw error == DAVProblem(DriveRefusal.nameTaken) ? .failed : error
+            let problem = DAVProblem(of: error)
+            throw problem == DAVProblem(DriveRefusal.nameTaken) ? DAVProblem.failed : problem
         }
         await FileMethods.respond(
             result, in: target.drive, isNew: target.place == nil || isRenamed, request)
@@ -113,33 +114,29 @@ package enum CopyMoveMethods {
     private static func move(
         _ source: DAVTarget, to target: DAVTarget, if precondition: ItemPrecondition,
         _ request: DAVRequest
-    ) async throws(DAVProblem) -> LocatedItem {
+    ) async throws -> LocatedItem {
         guard source.drive != target.drive else {
             return try await request.drive(source.drive)
                 .move(source.path, to: target.path, replaces: precondition != .absent)
         }
         let copy = self.copy(of: source, to: target, if: precondition, request)
-        return try await mappingErrors { () throws(DriveError) in
-            try await request.drives.move(
-                copy, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
-        }
+        return try await request.drives.move(
+            copy, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
     }
 
     private static func copy(
         _ source: DAVTarget, _ item: Item, to target: DAVTarget,
         if precondition: ItemPrecondition, depth: DAVRequest.Depth, _ request: DAVRequest
-    ) async throws(DAVProblem) -> LocatedItem {
-        guard depth != .children else { throw .malformed("Depth must be 0 or infinity for COPY") }
-        let wanted = self.copy(of: source, to: target, if: precondition, request)
-        return try await mappingErrors { () throws(DriveError) in
-            let loop = request.exchange.loop
-            guard item.isFolder, depth == .item else {
-                return try await request.drives.copy(
-                    wanted, on: loop, stepTimeout: Self.stepTimeout)
-            }
-            return try await request.drives.createFolder(
-                wanted, of: item, on: loop, Self.stepTimeout)
+    ) async throws -> LocatedItem {
+        guard depth != .children else {
+            throw DAVProblem.malformed("Depth must be 0 or infinity for COPY")
         }
+        let wanted = self.copy(of: source, to: target, if: precondition, request)
+        let loop = request.exchange.loop
+        guard item.isFolder, depth == .item else {
+            return try await request.drives.copy(wanted, on: loop, stepTimeout: Self.stepTimeout)
+        }
+        return try await request.drives.createFolder(wanted, of: item, on: loop, Self.stepTimeout)
     }
 
     private static func copy(

@@ -32,23 +32,23 @@ package struct ClientChecksums {
     /// Parses `Content-MD5` and `OC-Checksum`.
     ///
     /// - Throws: `DAVProblem` if either is malformed.
-    package init(_ headers: Headers) throws(DAVProblem) {
+    package init(_ headers: Headers) throws {
         if let text = headers.stated("content-md5") {
             guard let digest = Base64.decode(text), digest.count == 16 else {
-                throw .malformed("Content-MD5 is not a valid MD5 digest")
+                throw DAVProblem.malformed("Content-MD5 is not a valid MD5 digest")
             }
             self.md5 = digest
         }
         for sum in (headers.stated("oc-checksum") ?? "").split(separator: " ") {
             let words = sum.split(separator: ":")
             guard words.count == 2 else {
-                throw .malformed("OC-Checksum must have the form SHA1:HEX")
+                throw DAVProblem.malformed("OC-Checksum must have the form SHA1:HEX")
             }
             let digest = Hex.decode(String(words[1]))
             switch words[0].uppercased() {
             case "SHA1" where digest?.count == 20: self.sha1 = digest
             case "MD5" where digest?.count == 16: self.md5 = digest
-            case "SHA1", "MD5": throw .malformed("OC-Checksum is malformed")
+            case "SHA1", "MD5": throw DAVProblem.malformed("OC-Checksum is malformed")
             // Other algorithms aren't verified. Chunks have their own checksums on the way to the
             // stores.
             default: break

@@ -9,12 +9,12 @@ import Primitives
 
 /// `GET`, `HEAD`, `PUT`, `MKCOL` and `DELETE`.
 package enum FileMethods {
-    static func get(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func get(_ request: DAVRequest, _ path: DAVPath) async throws {
         guard case .item(let drive, let item) = path.place,
             let found = try await request.find(item, in: drive, withBytes: true)
-        else { throw .notFound }
+        else { throw DAVProblem.notFound }
         let quirks = ClientQuirks(request.head)
-        guard quirks.matches(found.place, by: item) else { throw .notFound }
+        guard quirks.matches(found.place, by: item) else { throw DAVProblem.notFound }
         guard let file = found.item.file else {
             // The mobile apps use HEAD to test whether a folder exists, and treat any error as
             // "no".
@@ -27,11 +27,9 @@ package enum FileMethods {
         if let sum = FileChecksums(file.head).preferred {
             request.exchange.extendHeaders { $0.addChecked("OC-Checksum", sum) }
         }
-        try await mappingErrors { () throws(Refusal) in
-            try await FileResponse.serve(
-                found, in: drive, for: request.subject, of: request.drives, to: request.exchange,
-                modified: quirks.time(found.item.modified), etag: found.item.davETag)
-        }
+        try await FileResponse.serve(
+            found, in: drive, for: request.subject, of: request.drives, to: request.exchange,
+            modified: quirks.time(found.item.modified), etag: found.item.davETag)
         if request.head.method == .get, request.exchange.cause == nil {
             await request.device(in: drive)?.didTransfer([found.place])
         }
@@ -39,10 +37,10 @@ package enum FileMethods {
 
     // MARK: Writing
 
-    static func put(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func put(_ request: DAVRequest, _ path: DAVPath) async throws {
         guard !request.head.headers.contains("content-range") else {
             // A partial PUT must not replace the whole file (RFC 9110 §14.5).
-            throw .malformed("Partial PUT with Content-Range is not supported")
+            throw DAVProblem.malformed("Partial PUT with Content-Range is not supported")
         }
         // The old chunking protocol, which upload collections replaced in 2017.
         guard !request.head.headers.contains("oc-chunked") else {
@@ -65,7 +63,7 @@ package enum FileMethods {
     /// Looks the target up, checks the conditions, and stores the file.
     private static func put(
         _ source: any BodySource, at path: DAVPath, _ request: DAVRequest
-    ) async throws(DAVProblem) {
+    ) async throws {
         let target = try await request.prepareForFile(at: request.target(path, withFolder: false))
         guard target.item?.isFolder != true else {
             throw DAVProblem(.methodNotAllowed, "A folder with this name already exists")
@@ -90,7 +88,7 @@ package enum FileMethods {
     /// checksums that they declare.
     static func describe(
         _ upload: inout DriveAccess.Upload, by head: RequestHead
-    ) throws(DAVProblem) -> ClientChecksums {
+    ) throws -> ClientChecksums {
         if let type = head.headers.stated("content-type"), type != "application/octet-stream" {
             upload.attributes.contentType = type
         }
@@ -98,7 +96,7 @@ package enum FileMethods {
         // Finder uploads with chunked encoding and declares the length in this header.
         if head.isChunked, let text = head.headers.stated("x-expected-entity-length") {
             guard let size = UInt64(text) else {
-                throw .malformed("X-Expected-Entity-Length must be a number")
+                throw DAVProblem.malformed("X-Expected-Entity-Length must be a number")
             }
             upload.stated.sizeBytes = size
         }
@@ -112,17 +110,17 @@ package enum FileMethods {
     /// Parses `X-OC-Mtime`, the modification time in Unix seconds, and returns it in nanoseconds.
     ///
     /// - Throws: `DAVProblem` if it is malformed.
-    package static func modified(_ headers: Headers) throws(DAVProblem) -> Int64? {
+    package static func modified(_ headers: Headers) throws -> Int64? {
         try self.modified(headers.stated("x-oc-mtime"))
     }
 
     /// Converts a time in Unix seconds to nanoseconds.
     ///
     /// - Throws: `DAVProblem` if it is malformed.
-    package static func modified(_ seconds: String?) throws(DAVProblem) -> Int64? {
+    package static func modified(_ seconds: String?) throws -> Int64? {
         guard let text = seconds else { return nil }
         guard let time = Double(text).flatMap(self.nanoseconds) else {
-            throw .malformed("X-OC-Mtime must be a time in seconds since 1970")
+            throw DAVProblem.malformed("X-OC-Mtime must be a time in seconds since 1970")
         }
         return time
     }
@@ -140,14 +138,14 @@ package enum FileMethods {
     ///   fails.
     package static func store(
         _ body: SHA1Body, _ upload: DriveAccess.Upload, _ request: DAVRequest
-    ) async throws(DAVProblem) -> LocatedItem {
+    ) async throws -> LocatedItem {
         do throws(DriveError) {
             return try await request.drives.store(
                 body, upload, on: request.exchange.loop, deadline: request.deadline)
         } catch {
             if let problem = body.problem { throw problem }
-            if error == .refused(.noSuchItem) { throw .noFolder }
-            throw DAVProblem(error)
+            if error == .refused(.noSuchItem) { throw DAVProblem.noFolder }
+            throw error
         }
     }
 
@@ -171,14 +169,14 @@ package enum FileMethods {
 
     // MARK: Folders
 
-    static func createFolder(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func createFolder(_ request: DAVRequest, _ path: DAVPath) async throws {
         guard request.head.contentLength == 0 else {
             throw DAVProblem(.unsupportedMediaType, "MKCOL takes no body")
         }
         let place: LocatedItem
         let target = try await request.target(path)
-        do throws(DAVProblem) { place = try await self.createFolder(at: target, request) } catch {
-            guard error == DAVProblem(DriveRefusal.nameTaken) else { throw error }
+        do { place = try await self.createFolder(at: target, request) } catch {
+            guard DAVProblem(of: error) == DAVProblem(DriveRefusal.nameTaken) else { throw error }
             // After a 405, clients assume that the existing folder is the one they meant. Look
             // again, since a concurrent request may have created it.
             let present = target.place == nil ? try await request.target(path) : target
@@ -190,27 +188,26 @@ package enum FileMethods {
 
     private static func createFolder(
         at target: DAVTarget, _ request: DAVRequest
-    ) async throws(DAVProblem) -> LocatedItem {
+    ) async throws -> LocatedItem {
         guard target.place == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
-        guard target.folder?.item.isFolder == true else { throw .noFolder }
+        guard target.folder?.item.isFolder == true else { throw DAVProblem.noFolder }
         try await request.checkConditions(target)
         return try await request.drive(target.drive).createFolder(target.path)
     }
 
-    static func delete(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
-        do throws(DAVProblem) { try await self.findAndDelete(request, path) } catch {
-            throw error.status == .notFound && ClientQuirks(request.head).isDesktopSync
-                ? .moved : error
+    static func delete(_ request: DAVRequest, _ path: DAVPath) async throws {
+        do { try await self.findAndDelete(request, path) } catch {
+            throw DAVProblem(of: error).status == .notFound
+                && ClientQuirks(request.head).isDesktopSync
+                ? DAVProblem.moved : error
         }
     }
 
-    private static func findAndDelete(
-        _ request: DAVRequest, _ path: DAVPath
-    ) async throws(DAVProblem) {
+    private static func findAndDelete(_ request: DAVRequest, _ path: DAVPath) async throws {
         let target = try await request.target(path, withFolder: false)
         guard let place = target.place,
             ClientQuirks(request.head).mayDelete(place, by: target.path)
-        else { throw .notFound }
+        else { throw DAVProblem.notFound }
         try await request.checkConditions(target)
         if let mount = path.mount, path.isMount {
             return try await MountOperations.hide(mount, request)
@@ -232,7 +229,7 @@ package enum FileMethods {
     /// - Throws: `DAVProblem` if the precondition doesn't hold or the deletion fails.
     package static func delete(
         _ target: DAVTarget, if precondition: ItemPrecondition, _ request: DAVRequest
-    ) async throws(DAVProblem) {
+    ) async throws {
         try await request.drive(target.drive).delete(target.path, precondition: precondition)
     }
 }

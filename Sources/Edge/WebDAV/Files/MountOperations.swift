@@ -8,21 +8,19 @@ import Primitives
 /// Renames and removes mount points, without changing the shared items that they show.
 enum MountOperations {
     /// Removes a share from the user's tree. Its owner and other recipients are unaffected.
-    static func hide(_ mount: MountedItem, _ request: DAVRequest) async throws(DAVProblem) {
+    static func hide(_ mount: MountedItem, _ request: DAVRequest) async throws {
         guard mount.origin == .share else {
             throw DAVProblem(
                 .forbidden, "This belongs to a team. Ask a team manager to remove you")
         }
-        try await mappingErrors { () throws(DriveError) in
-            try await request.mounts.decline(
-                mount.item, for: request.subject, deadline: request.deadline)
-        }
+        try await request.mounts.decline(
+            mount.item, for: request.subject, deadline: request.deadline)
         await request.respond(.noContent)
     }
 
     static func rename(
         _ mount: MountedItem, to target: DAVPath, _ request: DAVRequest
-    ) async throws(DAVProblem) {
+    ) async throws {
         let isAtTop = target.mount == nil ? target.names.count == 1 : target.isMount
         guard target.isInTree, isAtTop, let name = target.treeName else {
             throw DAVProblem(
@@ -37,10 +35,8 @@ enum MountOperations {
                 "Keep (\(mount.owner)) in the name. Without it, a device could confuse the "
                     + "share with a folder of your own")
         }
-        try await mappingErrors { () throws(DriveError) in
-            try await request.mounts.rename(
-                mount.item, to: name, for: request.subject, deadline: request.deadline)
-        }
+        try await request.mounts.rename(
+            mount.item, to: name, for: request.subject, deadline: request.deadline)
         await request.respond(.created)
     }
 }
@@ -68,7 +64,7 @@ package struct FoundMounts {
     /// Looks up the mounts of the request's user.
     ///
     /// - Throws: `DAVProblem` if they can't be read.
-    package init(_ request: DAVRequest) async throws(DAVProblem) {
+    package init(_ request: DAVRequest) async throws {
         try await self.init(
             of: request.subject, request.mounts, request.drives, request.deadline)
     }
@@ -78,10 +74,8 @@ package struct FoundMounts {
     /// - Throws: If any lookup fails, because a client would delete its copy of an omitted mount.
     package init(
         of subject: Subject, _ mounts: Mounts, _ drives: DriveAccess, _ deadline: Instant
-    ) async throws(DAVProblem) {
-        let list = try await mappingErrors { () throws(DriveError) in
-            try await mounts.list(of: subject, bypassCache: true, deadline: deadline)
-        }
+    ) async throws {
+        let list = try await mounts.list(of: subject, bypassCache: true, deadline: deadline)
         guard list.revision.rawValue != 0 else { return }
         var found: [FoundMount] = []
         for start in stride(from: 0, to: list.items.count, by: Self.maxConcurrency) {
@@ -111,7 +105,7 @@ package struct FoundMounts {
     private static func find(
         _ mounts: ArraySlice<MountedItem>, for subject: Subject, _ drives: DriveAccess,
         _ deadline: Instant
-    ) async throws(DAVProblem) -> [FoundMount] {
+    ) async throws -> [FoundMount] {
         let results = await withTaskGroup(of: (Int, Result<FoundItem, DriveError>).self) { group in
             for (place, mount) in zip(mounts.indices, mounts) {
                 group.addTask {
@@ -133,7 +127,7 @@ package struct FoundMounts {
             case .success(let item): found.append(FoundMount(mount: mount, place: item.place))
             // The item was permanently deleted, or the grant was revoked or is upload-only.
             case .failure(.refused(.noSuchItem)), .failure(.refused(.noSuchDrive)): continue
-            case .failure(let failure): throw DAVProblem(failure)
+            case .failure(let failure): throw DAVProblem(of: failure)
             case nil:
                 throw DAVProblem(
                     Refusal(.internalError, cause: "a mount lookup returned no result"))

@@ -60,9 +60,7 @@ struct SmallUpload {
     }
 
     /// Stores the file and sends the response. Returns `false` if the drive refused the file.
-    func store(
-        _ bytes: [UInt8], at path: DAVPath, _ request: DAVRequest
-    ) async throws(DAVProblem) -> Bool {
+    func store(_ bytes: [UInt8], at path: DAVPath, _ request: DAVRequest) async throws -> Bool {
         guard case .item(let drive, let item) = path.place else { return false }
         var upload = DriveAccess.Upload(to: item, in: drive, by: request.subject)
         let sums = try FileMethods.describe(&upload, by: request.head)
@@ -75,7 +73,7 @@ struct SmallUpload {
                 body, upload, on: request.exchange.loop, deadline: request.deadline)
         } catch {
             if case .refused(let refusal) = error, refusal != .locked { return false }
-            throw body.problem ?? DAVProblem(error)
+            throw body.problem ?? DAVProblem(of: error)
         }
         await FileMethods.respond(stored, in: drive, isNew: !stored.isReplacement, request)
         return true

@@ -11,26 +11,23 @@ import Primitives
 /// They aren't mounted in the sync clients' tree, because a client deletes its copy of whatever a
 /// listing omits.
 enum UploadOnlyFolders {
-    static func includes(_ share: Share, _ request: DAVRequest) async throws(DAVProblem) -> Bool {
+    static func includes(_ share: Share, _ request: DAVRequest) async throws -> Bool {
         guard share.notice.isFolder else { return false }
-        return try await mappingErrors { () throws(DriveError) in
-            try await request.drives.confirmsUploader(
-                share, for: request.subject, deadline: request.deadline)
-        }
+        return try await request.drives.confirmsUploader(
+            share, for: request.subject, deadline: request.deadline)
     }
 
     /// Serves a `PROPFIND` of such a folder, or of a file that the user has just uploaded to it.
     /// Returns `false` if the path is neither.
     static func handle(
         _ request: DAVRequest, _ path: DAVPath, _ wanted: PropertySelection
-    ) async throws(DAVProblem) -> Bool {
+    ) async throws -> Bool {
         guard !path.isInTree, case .item(let drive, let place) = path.place,
             place.names.count <= 1
         else { return false }
         let folder = DriveItem(place.start, in: drive)
-        let shares = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.shares(with: request.subject, deadline: request.deadline)
-        }
+        let shares = try await request.drives.shares(
+            with: request.subject, deadline: request.deadline)
         let share = shares.first { $0.notice.item == folder && $0.notice.role == .uploader }
         guard let share, try await self.includes(share, request) else { return false }
         var response = MultiStatus()
@@ -52,13 +49,12 @@ enum UploadOnlyFolders {
 
     private static func recentUpload(
         _ name: ItemName, in folder: DriveItem, _ request: DAVRequest
-    ) async throws(DAVProblem) -> LocatedItem? {
+    ) async throws -> LocatedItem? {
         let query = UploadReceiptQuery(of: name, in: folder, for: request.subject)
-        do throws(DriveError) {
+        do throws {
             let receipt = try await request.drives.query(query, deadline: request.deadline)
             return receipt.expires > request.drives.clusterTime ? receipt.file : nil
-        } catch {
-            guard case .refused = error else { throw DAVProblem(error) }
+        } catch DriveError.refused {
             return nil
         }
     }

@@ -6,9 +6,7 @@ import IORuntime
 import Primitives
 
 extension DAVRequest {
-    package func target(
-        _ path: DAVPath, withFolder: Bool = true
-    ) async throws(DAVProblem) -> DAVTarget {
+    package func target(_ path: DAVPath, withFolder: Bool = true) async throws -> DAVTarget {
         guard case .item(let drive, let path) = path.place else {
             throw DAVProblem(.forbidden, "The list of drives is read-only")
         }
@@ -17,7 +15,7 @@ extension DAVRequest {
 
     package func target(
         _ path: ItemPath, in drive: BucketName, withFolder: Bool = true
-    ) async throws(DAVProblem) -> DAVTarget {
+    ) async throws -> DAVTarget {
         if let found = try await self.find(path, in: drive) {
             return DAVTarget(drive: drive, path: path, place: found.place, folder: nil)
         }
@@ -33,35 +31,37 @@ extension DAVRequest {
     /// the command that follows.
     ///
     /// - Throws: Status 400 for a malformed header, or 412 if a condition fails.
-    package func checkConditions(_ target: DAVTarget) async throws(DAVProblem) {
+    package func checkConditions(_ target: DAVTarget) async throws {
         guard let conditions = Conditions(self.head.headers) else {
-            throw .malformed("A conditional header is malformed")
+            throw DAVProblem.malformed("A conditional header is malformed")
         }
         if !conditions.isEmpty {
             let current = target.item.flatMap { item in
                 ETag(item.davETag).map { Validators(etag: $0, changed: item.updated) }
             }
             guard conditions.verdict(for: self.head.method, current: current) == .proceed else {
-                throw .failed
+                throw DAVProblem.failed
             }
         }
         guard let text = self.head.headers.text("if") else { return }
-        guard let header = IfHeader(text) else { throw .malformed("The If header is malformed") }
+        guard let header = IfHeader(text) else {
+            throw DAVProblem.malformed("The If header is malformed")
+        }
         for list in header.lists {
             var about = target
             if let url = list.resource {
                 guard let path = DAVPath.path(ofURL: url)?.path else {
-                    throw .malformed("The If header contains an invalid URL")
+                    throw DAVProblem.malformed("The If header contains an invalid URL")
                 }
                 about = try await self.target(try await self.locate(path))
             }
             if try await self.holds(list, for: about) { return }
         }
-        throw .failed
+        throw DAVProblem.failed
     }
 
     /// Returns the tokens of the locks that cover a target. A missing item has its folder's.
-    private func lockTokens(on target: DAVTarget) async throws(DAVProblem) -> [String] {
+    private func lockTokens(on target: DAVTarget) async throws -> [String] {
         var place = target.place ?? target.folder
         if place == nil { place = try await self.target(target.path, in: target.drive).folder }
         guard let place else { return [] }
@@ -69,9 +69,7 @@ extension DAVRequest {
             .covering.map(\.token.uri)
     }
 
-    private func holds(_ list: IfHeader.List, for target: DAVTarget) async throws(DAVProblem)
-        -> Bool
-    {
+    private func holds(_ list: IfHeader.List, for target: DAVTarget) async throws -> Bool {
         let hasTokens = list.conditions.contains {
             if case .token = $0.state { true } else { false }
         }

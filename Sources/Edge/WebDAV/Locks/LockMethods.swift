@@ -12,23 +12,26 @@ enum LockMethods {
     private static let defaultSeconds: UInt32 = 600
     private static let maxSeconds = CatalogLimits.lockSeconds
 
-    static func lock(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func lock(_ request: DAVRequest, _ path: DAVPath) async throws {
         let document = try await request.document()
         let target = try await request.target(path)
         guard let document else { return try await self.refresh(target, at: path, request) }
         guard document.fullName == .dav("lockinfo"), let scope = document.first(.dav("lockscope")),
             document.first(.dav("locktype"))?.first(.dav("write")) != nil
-        else { throw .malformed("The body must be a lockinfo for a write lock") }
+        else { throw DAVProblem.malformed("The body must be a lockinfo for a write lock") }
         let isShared = scope.first(.dav("shared")) != nil
         guard isShared != (scope.first(.dav("exclusive")) != nil) else {
-            throw .malformed("lockscope must be exclusive or shared")
+            throw DAVProblem.malformed("lockscope must be exclusive or shared")
         }
         let owner = document.first(.dav("owner")).map(self.markup(ofOwner:)) ?? ""
         guard owner.utf8.count <= CatalogLimits.lockOwnerBytes else {
-            throw .malformed("The owner can have at most \(CatalogLimits.lockOwnerBytes) bytes")
+            throw DAVProblem.malformed(
+                "The owner can have at most \(CatalogLimits.lockOwnerBytes) bytes")
         }
         let depth = try request.depth(default: .infinity)
-        guard depth != .children else { throw .malformed("Depth must be 0 or infinity for LOCK") }
+        guard depth != .children else {
+            throw DAVProblem.malformed("Depth must be 0 or infinity for LOCK")
+        }
         try ClientQuirks(request.head).checkCaseConflict(at: target)
         try await request.checkConditions(target)
         let created = target.place == nil ? try await self.createFile(target, request) : nil
@@ -58,41 +61,40 @@ enum LockMethods {
     /// if a concurrent request has created the item.
     private static func createFile(
         _ target: DAVTarget, _ request: DAVRequest
-    ) async throws(DAVProblem) -> LocatedItem? {
-        guard target.folder != nil else { throw .noFolder }
+    ) async throws -> LocatedItem? {
+        guard target.folder != nil else { throw DAVProblem.noFolder }
         var upload = FileMethods.upload(to: target, request)
         upload.precondition = .absent
-        do throws(DAVProblem) {
+        do {
             return try await FileMethods.store(SHA1Body(BytesSource([])), upload, request)
         } catch {
-            guard error == DAVProblem(DriveRefusal.changed) else { throw error }
+            guard DAVProblem(of: error) == DAVProblem(DriveRefusal.changed) else { throw error }
             return nil
         }
     }
 
     private static func refresh(
         _ target: DAVTarget, at path: DAVPath, _ request: DAVRequest
-    ) async throws(DAVProblem) {
+    ) async throws {
         guard request.head.headers.text("if").flatMap(IfHeader.init) != nil else {
-            throw .malformed("LOCK needs a body to create a lock, or an If header to refresh one")
+            throw DAVProblem.malformed(
+                "LOCK needs a body to create a lock, or an If header to refresh one")
         }
-        guard target.place != nil else { throw .failed }
+        guard target.place != nil else { throw DAVProblem.failed }
         let lock = try await self.submit(.refresh, on: target, request)
         await self.respond(.ok, lock, on: target, at: path, request, isNew: false)
     }
 
     private static func submit(
         _ wanted: LockItem.Request, on target: DAVTarget, _ request: DAVRequest
-    ) async throws(DAVProblem) -> Lock {
+    ) async throws -> Lock {
         let command = LockItem(
             wanted, on: target.path, in: target.drive, by: request.subject,
             seconds: self.seconds(request))
-        let outcome = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.submit(command, deadline: request.deadline)
-        }
+        let outcome = try await request.drives.submit(command, deadline: request.deadline)
         switch outcome {
         case .lockGranted(let lock): return lock
-        case .driveRefused(.noSuchLock): throw .failed
+        case .driveRefused(.noSuchLock): throw DAVProblem.failed
         case .driveRefused(let refusal):
             var problem = DAVProblem(refusal)
             if refusal == .locked { problem.condition = "no-conflicting-lock" }
@@ -100,10 +102,10 @@ enum LockMethods {
         }
     }
 
-    static func unlock(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func unlock(_ request: DAVRequest, _ path: DAVPath) async throws {
         guard let header = request.head.headers.text("lock-token"), header.hasPrefix("<"),
             header.hasSuffix(">")
-        else { throw .malformed("Lock-Token must have the form <opaquelocktoken:...>") }
+        else { throw DAVProblem.malformed("Lock-Token must have the form <opaquelocktoken:...>") }
         guard case .item(let drive, let item) = path.place,
             let token = LockToken(uri: String(header.dropFirst().dropLast()))
         else { throw DAVProblem(DriveRefusal.noSuchLock) }

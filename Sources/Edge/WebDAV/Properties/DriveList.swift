@@ -8,7 +8,7 @@ import HTTPSyntax
 enum DriveList {
     static func respond(
         _ request: DAVRequest, _ wanted: PropertySelection, _ depth: DAVRequest.Depth
-    ) async throws(DAVProblem) {
+    ) async throws {
         var response = MultiStatus()
         wanted.describe(
             [.resourceType(isFolder: true), DAVProperty(.dav("displayname"), "Drives")],
@@ -22,9 +22,9 @@ enum DriveList {
                     drive: item.drive, folder: ItemPath(from: item.number), href: href,
                     wanted: wanted, hasChildren: false, request: request)
                 listing.displayName = listed.name
-                do throws(DAVProblem) { try await listing.add(to: &response) } catch {
+                do { try await listing.add(to: &response) } catch {
                     // The grant was just revoked, or is upload-only.
-                    guard error.status == .notFound else { throw error }
+                    guard DAVProblem(of: error).status == .notFound else { throw error }
                     if let share = listed.share,
                         try await UploadOnlyFolders.includes(share, request)
                     {
@@ -43,26 +43,20 @@ enum DriveList {
         var share: Share?
     }
 
-    private static func items(_ request: DAVRequest) async throws(DAVProblem) -> [Listed] {
+    private static func items(_ request: DAVRequest) async throws -> [Listed] {
         let subject = request.subject
-        return try await mappingErrors { () throws(DriveError) in
-            var items = [
-                Listed(
-                    item: DriveItem(.root, in: subject.user.drive), name: subject.user.text)
-            ]
-            for drive in try await request.drives.teamDrives(
-                of: subject, deadline: request.deadline)
-            {
-                items.append(Listed(item: DriveItem(.root, in: drive), name: drive.text))
-            }
-            for share in try await request.drives.shares(with: subject, deadline: request.deadline)
-            where share.state == .accepted
-                && !items.contains(where: { $0.item == share.notice.item })
-            {
-                items.append(
-                    Listed(item: share.notice.item, name: share.notice.name, share: share))
-            }
-            return items
+        var items = [
+            Listed(item: DriveItem(.root, in: subject.user.drive), name: subject.user.text)
+        ]
+        for drive in try await request.drives.teamDrives(of: subject, deadline: request.deadline) {
+            items.append(Listed(item: DriveItem(.root, in: drive), name: drive.text))
         }
+        for share in try await request.drives.shares(with: subject, deadline: request.deadline)
+        where share.state == .accepted
+            && !items.contains(where: { $0.item == share.notice.item })
+        {
+            items.append(Listed(item: share.notice.item, name: share.notice.name, share: share))
+        }
+        return items
     }
 }

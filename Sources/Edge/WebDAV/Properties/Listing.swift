@@ -56,7 +56,7 @@ struct Listing {
     }
 
     /// Adds the next page to the response.
-    mutating func add(to response: inout MultiStatus) async throws(DAVProblem) {
+    mutating func add(to response: inout MultiStatus) async throws {
         let isFirst = self.after == nil
         let page = try await self.page()
         let (place, children, hasMore) = (page.place, page.children, page.hasMore)
@@ -97,7 +97,7 @@ struct Listing {
     /// would delete its copy of a missing item.
     private mutating func missed(
         since change: VersionID, in place: LocatedItem
-    ) async throws(DAVProblem) -> [Item] {
+    ) async throws -> [Item] {
         var missed: [Item] = []
         var start: [ChangePosition] = []
         repeat {
@@ -105,9 +105,7 @@ struct Listing {
                 below: self.folder, since: change, in: self.drive, for: self.request.subject,
                 start: start)
             let request = self.request
-            let changes = try await mappingErrors { () throws(DriveError) in
-                try await request.drives.query(query, deadline: request.deadline)
-            }
+            let changes = try await request.drives.query(query, deadline: request.deadline)
             guard changes.isComplete, missed.count <= Self.pageItems,
                 self.listed.count < Self.maxRememberedItems
             else {
@@ -124,16 +122,14 @@ struct Listing {
     }
 
     /// Adds the folder itself and its mounts.
-    private func describeTop(
-        _ page: Page, _ response: inout MultiStatus
-    ) async throws(DAVProblem) {
+    private func describeTop(_ page: Page, _ response: inout MultiStatus) async throws {
         let place = page.place
         let isOpen = place.item.isFolder && !self.href.hasByteSuffix("/")
         var driveCreated: Timestamp?
         if self.wanted.includesFingerprint {
-            driveCreated = try await mappingErrors { () throws(DriveError) in
-                try await self.request.drives.open(self.drive, deadline: self.request.deadline)
-            }.bucket.created
+            driveCreated = try await self.request.drives.open(
+                self.drive, deadline: self.request.deadline
+            ).bucket.created
         }
         self.describe(
             place.item, in: place, at: isOpen ? self.href + "/" : self.href,
@@ -160,7 +156,7 @@ struct Listing {
     }
 
     /// Reports a page to a sync client's hooks.
-    private mutating func note(_ page: ListedPage) async throws(DAVProblem) {
+    private mutating func note(_ page: ListedPage) async throws {
         // The client's folder pickers list folders too, but without ETags.
         guard self.hasChildren, self.wanted.includesETags else { return }
         self.etags = try await self.request.device(in: self.drive)?.willList(page) ?? [:]
@@ -181,17 +177,17 @@ struct Listing {
         var locks: (Item) -> [Lock] = { _ in [] }
     }
 
-    private func page() async throws(DAVProblem) -> Page {
+    private func page() async throws -> Page {
         guard self.hasChildren || self.wanted.needsLocks else {
             guard let found = try await self.request.find(self.folder, in: self.drive),
                 self.quirks.matches(found.place, by: self.folder)
-            else { throw .notFound }
+            else { throw DAVProblem.notFound }
             return Page(place: found.place, role: { _ in found.role })
         }
         let page = try await self.request.drive(self.drive)
             .page(of: self.folder, after: self.after, limit: self.hasChildren ? Self.pageItems : 0)
         guard page.folder.isPresent, self.quirks.matches(page.folder, by: self.folder) else {
-            throw .notFound
+            throw DAVProblem.notFound
         }
         return Page(
             place: page.folder, children: page.children.items, hasMore: page.children.hasMore,

@@ -10,14 +10,12 @@ import Primitives
 enum PropertyMethods {
     // MARK: PROPFIND
 
-    private static func isFolder(
-        _ path: DAVPath, _ request: DAVRequest
-    ) async throws(DAVProblem) -> Bool {
+    private static func isFolder(_ path: DAVPath, _ request: DAVRequest) async throws -> Bool {
         guard case .item(let drive, let item) = path.place else { return true }
         return try await request.find(item, in: drive)?.item.isFolder == true
     }
 
-    static func find(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func find(_ request: DAVRequest, _ path: DAVPath) async throws {
         let depth = try request.depth(default: .infinity)
         let quirks = ClientQuirks(request.head)
         let wanted = try PropertySelection(try await request.document()).without(
@@ -44,13 +42,13 @@ enum PropertyMethods {
             listing.availableBytes = try await self.availableBytes(in: drive, request)
         }
         var response = MultiStatus()
-        do throws(DAVProblem) { try await listing.add(to: &response) } catch {
-            guard error.status == .notFound else { throw error }
+        do { try await listing.add(to: &response) } catch {
+            guard DAVProblem(of: error).status == .notFound else { throw error }
             if try await UploadOnlyFolders.handle(request, path, wanted) { return }
             if depth == .children { try await request.checkFolder(ofMissing: item, in: drive) }
             throw error
         }
-        try await request.respond(response) { (response) async throws(DAVProblem) in
+        try await request.respond(response) { response in
             guard !listing.isAtEnd else { return false }
             try await listing.add(to: &response)
             return true
@@ -59,16 +57,13 @@ enum PropertyMethods {
 
     /// Returns a drive's free quota in bytes, or the client's value for "unlimited". Returns `nil`
     /// if the user can see only part of the drive.
-    static func availableBytes(
-        in drive: BucketName, _ request: DAVRequest
-    ) async throws(DAVProblem) -> Int64? {
-        do throws(DriveError) {
+    static func availableBytes(in drive: BucketName, _ request: DAVRequest) async throws -> Int64? {
+        do throws {
             let use = try await request.drives
                 .drive(drive, for: request.subject, deadline: request.deadline).usage()
             return use.row.freeBytes(beside: use.root).map { Int64(clamping: $0) }
                 ?? ClientQuirks(request.head).unlimitedQuota
-        } catch {
-            guard case .refused = error else { throw DAVProblem(error) }
+        } catch DriveError.refused {
             return nil
         }
     }
@@ -91,11 +86,11 @@ enum PropertyMethods {
     }
 
     /// Applies all changes atomically, or none (RFC 4918 §9.2).
-    static func patch(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+    static func patch(_ request: DAVRequest, _ path: DAVPath) async throws {
         let patches = try self.patches(try await request.document())
         let target = try await request.target(path, withFolder: false)
         guard let place = target.place, ClientQuirks(request.head).matches(place, by: target.path)
-        else { throw .notFound }
+        else { throw DAVProblem.notFound }
         let item = place.item
         try await request.checkConditions(target)
         let before = EditableProperties(of: item)
@@ -132,16 +127,13 @@ enum PropertyMethods {
 
     private static func setFavorite(
         _ item: DriveItem, _ patch: Patch, _ request: DAVRequest
-    ) async throws(DAVProblem) {
-        let favorites = request.favorites
-        let isChanged = try await mappingErrors { () throws(DriveError) in
-            if case .set(let property) = patch, ["1", "true"].contains(property.text) {
-                return try await favorites.add(item)
-            }
-            try await favorites.remove(item)
-            return true
+    ) async throws {
+        guard case .set(let property) = patch, ["1", "true"].contains(property.text) else {
+            return try await request.favorites.remove(item)
         }
-        guard isChanged else { throw DAVProblem(.insufficientStorage, "Too many favorites") }
+        guard try await request.favorites.add(item) else {
+            throw DAVProblem(.insufficientStorage, "Too many favorites")
+        }
     }
 
     /// The properties of an item that clients can change.
@@ -191,7 +183,7 @@ enum PropertyMethods {
     private static func store(
         _ description: EditableProperties, on item: Item, at target: DAVTarget,
         _ request: DAVRequest
-    ) async throws(DAVProblem) {
+    ) async throws {
         let precondition = ItemPrecondition.revision(item.revision)
         guard let file = item.file else {
             try await request.drive(target.drive).setProperties(
@@ -205,9 +197,9 @@ enum PropertyMethods {
             precondition: precondition)
     }
 
-    private static func patches(_ document: XMLElement?) throws(DAVProblem) -> [Patch] {
+    private static func patches(_ document: XMLElement?) throws -> [Patch] {
         guard let document, document.fullName == .dav("propertyupdate") else {
-            throw .malformed("The request body must be a propertyupdate element")
+            throw DAVProblem.malformed("The request body must be a propertyupdate element")
         }
         var patches: [Patch] = []
         for change in document.children {
@@ -218,7 +210,7 @@ enum PropertyMethods {
             }
         }
         guard !patches.isEmpty else {
-            throw .malformed("propertyupdate must set or remove a property")
+            throw DAVProblem.malformed("propertyupdate must set or remove a property")
         }
         return patches
     }
@@ -230,7 +222,7 @@ extension DAVRequest {
     }
 
     /// Returns the user's favorites, including those that they can no longer see.
-    package func favoriteItems() async throws(DAVProblem) -> [DriveItem] {
-        try await mappingErrors { () throws(DriveError) in try await self.favorites.items() }
+    package func favoriteItems() async throws -> [DriveItem] {
+        try await self.favorites.items()
     }
 }

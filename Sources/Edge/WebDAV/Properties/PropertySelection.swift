@@ -16,7 +16,7 @@ package enum PropertySelection: Equatable {
     /// Returns the distinct names of the properties in an element.
     ///
     /// - Throws: Status 413 if they exceed `maxNamesBytes`.
-    package static func propertyNames(in element: XMLElement?) throws(DAVProblem) -> [XMLName] {
+    package static func propertyNames(in element: XMLElement?) throws -> [XMLName] {
         var seen: Set<XMLName> = []
         let names = (element?.children ?? []).map(\.fullName).filter {
             seen.insert($0).inserted
@@ -32,13 +32,13 @@ package enum PropertySelection: Equatable {
     /// Parses a PROPFIND body. `nil` selects all properties.
     ///
     /// - Throws: `DAVProblem` if it isn't a valid `propfind` element.
-    package init(_ document: XMLElement?) throws(DAVProblem) {
+    package init(_ document: XMLElement?) throws {
         guard let document else {
             self = .all(and: [])
             return
         }
         guard document.fullName == .dav("propfind") else {
-            throw .malformed("The request body must be a propfind element")
+            throw DAVProblem.malformed("The request body must be a propfind element")
         }
         if let names = document.first(.dav("prop")) {
             self = .named(try Self.propertyNames(in: names))
@@ -47,7 +47,7 @@ package enum PropertySelection: Equatable {
         } else if document.first(.dav("propname")) != nil {
             self = .names
         } else {
-            throw .malformed("propfind must contain prop, allprop or propname")
+            throw DAVProblem.malformed("propfind must contain prop, allprop or propname")
         }
     }
 

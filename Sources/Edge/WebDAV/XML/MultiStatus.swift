@@ -64,13 +64,13 @@ extension DAVRequest {
     ///   there are none left.
     package func respond(
         _ response: MultiStatus,
-        addPage: (inout MultiStatus) async throws(DAVProblem) -> Bool = { _ in false }
-    ) async throws(DAVProblem) {
+        addPage: (inout MultiStatus) async throws -> Bool = { _ in false }
+    ) async throws {
         var response = response
         var isAtEnd = false
         var xml = MultiStatus.makeWriter()
         xml.open("d:multistatus")
-        func piece() async throws(DAVProblem) -> [UInt8] {
+        func piece() async throws -> [UInt8] {
             while xml.bytes.count < MultiStatus.pieceBytes, !isAtEnd {
                 if !response.writeNext(to: &xml), try await !addPage(&response) {
                     xml.close("d:multistatus")
@@ -84,15 +84,10 @@ extension DAVRequest {
         var headers = self.exchange.makeHeaders()
         headers.addChecked("Content-Type", XMLWriter.contentType)
         if isAtEnd { return await self.exchange.respond(.multiStatus, headers, body: first ?? []) }
-        do throws(Refusal) {
-            try await self.exchange.stream(.multiStatus, headers, lengthBytes: nil) {
-                () async throws(Refusal) -> ArraySlice<UInt8>? in
-                if let bytes = first.take() { return bytes[...] }
-                if isAtEnd { return nil }
-                do throws(DAVProblem) { return try await piece()[...] } catch {
-                    throw error.refusal
-                }
-            }
-        } catch { throw DAVProblem(error) }
+        try await self.exchange.stream(.multiStatus, headers, lengthBytes: nil) {
+            if let bytes = first.take() { return bytes[...] }
+            if isAtEnd { return nil }
+            return try await piece()[...]
+        }
     }
 }
