@@ -86,12 +86,11 @@ final class CacheResponder: HTTPResponder {
             return await HealthEndpoints.respond(
                 notReady: isReadiness ? self.notReadyReason : nil, transport)
         }
-        let began = transport.loop.now
         let id = RequestID(
             process: self.process, count: self.requestCount.add(1, ordering: .relaxed).newValue,
             node: self.client.origin.node)
         let exchange = APIExchange(
-            request, transport, id: id, deadline: began + Self.publicTimeout,
+            request, transport, id: id, callTimeout: Self.publicTimeout,
             commonHeaders: self.commonHeaders, bucket: nil, publicURL: nil,
             compression: self.compression)
         var outcome = Outcome.refused
@@ -100,7 +99,8 @@ final class CacheResponder: HTTPResponder {
         }
         if let refusal = exchange.replacement { await Self.refuse(refusal, exchange) }
         self.counters[outcome.rawValue].add()
-        self.accessLog.record(exchange, in: transport.loop.now - began, cache: "\(outcome)")
+        self.accessLog.record(
+            exchange, in: transport.loop.now - exchange.began, cache: "\(outcome)")
     }
 
     private func route(_ exchange: APIExchange, _ transport: HTTPExchange) async throws -> Outcome {
@@ -191,9 +191,10 @@ final class CacheResponder: HTTPResponder {
     ) async throws -> LeaseClient.Answer {
         let (loop, began, isRead) = (exchange.loop, exchange.loop.now, exchange.head.method == .get)
         let hasClientClosed = transport.hasClientClosed
+        // The time spent waiting for an identical request counts too.
         return try await self.client.present(
             exchange.request, body: transport.relayedBody(of: exchange.head), on: loop,
-            deadline: isPublic ? exchange.deadline : began + Self.forwardingTimeout
+            deadline: exchange.began + (isPublic ? Self.publicTimeout : Self.forwardingTimeout)
         ) {
             // Other requests may be waiting for the answer to a public one.
             guard !isPublic else { return false }

@@ -29,7 +29,7 @@ final class EdgeRouter: HTTPResponder {
     private let metrics: EdgeMetrics
     private let logger: Logger
     private let accessLog: AccessLog
-    private let requestTimeout: Duration
+    private let callTimeout: Duration
     private let commonHeaders: HeaderBlock
     private let compression: CompressionBudget
     /// See `RequestID`.
@@ -57,7 +57,7 @@ final class EdgeRouter: HTTPResponder {
         self.metrics = metrics
         self.logger = logger
         self.accessLog = AccessLog(isOn: settings.logsAccess, logger: logger)
-        self.requestTimeout = settings.requestTimeout
+        self.callTimeout = settings.callTimeout
         self.compression = CompressionBudget(environment)
         self.commonHeaders = APIExchange.commonHeaders(of: cluster.node)
     }
@@ -77,7 +77,7 @@ final class EdgeRouter: HTTPResponder {
             return await self.health.respond(to: request.head, transport)
         }
         let exchange = APIExchange(
-            request, transport, id: id, deadline: began + self.requestTimeout,
+            request, transport, id: id, callTimeout: self.callTimeout,
             commonHeaders: self.commonHeaders, bucket: bucket,
             publicURL: site ?? self.hosts.publicURL,
             compression: self.compression)

@@ -10,8 +10,8 @@ package struct EdgeSettings: Sendable {
     package var publicURL: PublicURL?
     /// The cluster's region, as S3 clients see it.
     package var region = "holdfast-1"
-    /// The timeout for a request's metadata calls. Bodies are bounded by a minimum rate instead.
-    package var requestTimeout: Duration = .seconds(30)
+    /// The timeout for each metadata call. Bodies are bounded by a minimum rate instead.
+    package var callTimeout: Duration = .seconds(30)
     package var http = HTTPServerSettings()
     /// The requests per second allowed for one address or session across all edges; 0 is unlimited.
     package var clientRequests = 5_000

@@ -29,8 +29,6 @@ struct FilesRequest {
     var receivedDocument: JSONBody?
     /// When the operation began, if its response has a `Server-Timing` header.
     var timedSince: Instant?
-    /// The deadline for calls to the metadata groups.
-    private(set) var deadline: Instant
     private let query: [(name: String, value: String)]
 
     init(
@@ -51,18 +49,19 @@ struct FilesRequest {
         self.urls = urls
         self.signedURL = signedURL
         self.captures = captures
-        self.deadline = exchange.deadline
         self.memory = RequestMemory(budgets, for: exchange)
         self.query = try Self.parameters(exchange.head.query)
     }
 
+    /// The deadline for a call that starts now.
+    var deadline: Instant { self.exchange.deadline }
+
     /// Authenticates a long-running request again, since its session may be revoked and its teams
-    /// may change. The result has a new deadline.
+    /// may change.
     func renewed() async throws -> FilesRequest {
         var request = self
-        request.deadline = self.exchange.loop.now + .seconds(10)
         request.signedIn = try await self.users.user(
-            asking: self.exchange, deadline: request.deadline)
+            asking: self.exchange, deadline: self.exchange.loop.now + .seconds(10))
         guard request.signedIn != nil else { throw Refusal.notSignedIn }
         return request
     }

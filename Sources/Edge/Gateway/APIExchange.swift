@@ -6,7 +6,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// One request to an API, with its deadline and its response.
+/// One request to an API, with its response.
 ///
 /// It adds the headers that all responses share, and enforces the request's lease and rate limit on
 /// both bodies. It is confined to the connection's task.
@@ -18,8 +18,9 @@ package final class APIExchange {
     /// The cluster's public URL, or `nil` if it has none or the host names a bucket.
     let publicURL: PublicURL?
     package let id: RequestID
-    /// The deadline for metadata calls. Bodies are bounded by the transport's minimum rate instead.
-    package let deadline: Instant
+    /// When the request was dispatched.
+    package let began: Instant
+    private let callTimeout: Duration
     /// The event loop that serves the request.
     package let loop: any EventLoop
     /// The request's authorization. Bodies stop in both directions once it is revoked.
@@ -67,7 +68,7 @@ package final class APIExchange {
 
     /// - Parameter bucket: The bucket that the host names, or `nil` for a path-style request.
     package init(
-        _ request: HTTPRequest, _ exchange: HTTPExchange, id: RequestID, deadline: Instant,
+        _ request: HTTPRequest, _ exchange: HTTPExchange, id: RequestID, callTimeout: Duration,
         commonHeaders: HeaderBlock, bucket: String?, publicURL: PublicURL?,
         compression: CompressionBudget
     ) {
@@ -79,11 +80,17 @@ package final class APIExchange {
         self.exchange = exchange
         self.id = id
         self.compression = compression
-        self.deadline = deadline
+        self.began = exchange.loop.now
+        self.callTimeout = callTimeout
         self.commonHeaders = commonHeaders
         self.loop = exchange.loop
         self.lease = AccessLease(on: exchange.loop, hasClientClosed: exchange.hasClientClosed)
     }
+
+    /// The deadline for a metadata call that starts now.
+    ///
+    /// Don't keep it while a body is transferred, which only the transport's minimum rate bounds.
+    package var deadline: Instant { self.loop.now + self.callTimeout }
 
     /// Returns the headers that are the same in all responses of a process.
     package static func commonHeaders(of node: NodeID) -> HeaderBlock {

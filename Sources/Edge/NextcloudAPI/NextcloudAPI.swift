@@ -107,8 +107,6 @@ package struct NextcloudAPI: EdgeAPI {
         guard isMove || [.put, .delete, Method("MKCOL")].contains(request.head.method),
             request.makeDevice != nil
         else { return }
-        var request = request
-        request.deadline = request.stepDeadline
         func note(_ path: DAVPath?) async throws {
             guard case .item(let drive, let item) = path?.place else { return }
             try await DesktopDevice(request, in: drive).noteRefusal(at: item)

@@ -19,13 +19,8 @@ package struct DAVRequest {
     package let signedIn: SignedInUser
     /// The identity that drives check permissions against.
     package let subject: Subject
-    /// The deadline for metadata queries and commands.
-    package var deadline: Instant
     /// Creates the hooks for a sync client in a drive, or is `nil` for other clients.
     package var makeDevice: ((DAVRequest, BucketName) -> any SyncDevice)?
-
-    /// The timeout for one step, such as the commit after a long upload.
-    private static let commitTimeout: Duration = .seconds(30)
 
     init(
         _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
@@ -35,7 +30,6 @@ package struct DAVRequest {
         self.drives = DriveAccess(drives, lease: exchange.lease)
         self.mounts = mounts
         self.signedIn = signedIn
-        self.deadline = exchange.deadline
         var subject = signedIn.subject(at: exchange.clientAddress)
         let tokens = exchange.head.headers.text("if").flatMap(IfHeader.init)?.tokens ?? []
         subject.lockTokens = Array(
@@ -46,8 +40,8 @@ package struct DAVRequest {
     package var head: RequestHead { self.exchange.head }
     package var user: UserName { self.signedIn.user.name }
 
-    /// The deadline for one step of a long operation, which may outlast the request's deadline.
-    package var stepDeadline: Instant { self.exchange.loop.now + Self.commitTimeout }
+    /// The deadline for a call that starts now.
+    package var deadline: Instant { self.exchange.deadline }
 
     /// Returns the client's hooks for a drive, or `nil` unless it is a sync client.
     package func device(in drive: BucketName) -> (any SyncDevice)? { self.makeDevice?(self, drive) }
@@ -126,12 +120,10 @@ package struct DAVRequest {
     }
 
     /// Returns a handle on a drive, for the request's user.
-    ///
-    /// - Parameter isStep: Whether each operation gets `stepDeadline` instead of `deadline`.
-    package func drive(_ name: BucketName, isStep: Bool = false) -> DriveHandle<DAVProblem> {
+    package func drive(_ name: BucketName) -> DriveHandle<DAVProblem> {
         DriveHandle(
             name, of: self.drives, for: self.subject,
-            deadline: isStep ? self.stepDeadline : self.deadline
+            deadline: self.deadline
         ) { DAVProblem(of: $0) }
     }
 

@@ -25,9 +25,7 @@ extension FilesRequest {
     func checkLife(_ life: String?, of drive: BucketName) async throws {
         guard let life else { return }
         do throws {
-            // The body may have taken longer than the request's deadline.
-            let deadline = self.drives.objects.callDeadline
-            let created = try await self.drives.open(drive, deadline: deadline).bucket.created
+            let created = try await self.drives.open(drive, deadline: self.deadline).bucket.created
             if DriveLife.token(created: created) == life { return }
         } catch DriveError.refused {
             // A missing drive gets the same answer, which hides whether it exists.

@@ -38,7 +38,7 @@ enum UploadOperations {
         var file: LocatedItem?
         if upload.isComplete, wanted.plan.details.contentHash != nil {
             file = try await uploads.complete(
-                upload, name, by: subject, on: loop, deadline: request.drives.objects.callDeadline)
+                upload, name, by: subject, on: loop, deadline: request.deadline)
         }
         if file != nil { upload = try await self.upload(name, request) }
         var members = self.progress(of: upload, name, file: file)

@@ -77,7 +77,7 @@ extension DesktopDevice {
             try await self.renewETag(of: folder)
         }
         for start in stride(from: 0, to: parts.count, by: Self.maxConcurrency) {
-            let (drives, deadline) = (self.request.drives, self.request.stepDeadline)
+            let (drives, deadline) = (self.request.drives, self.request.deadline)
             let errors = await withTaskGroup(of: DriveError?.self) { group in
                 for part in parts[start...].prefix(Self.maxConcurrency) {
                     let (name, subject) = (self.drive, self.request.subject)

@@ -142,7 +142,7 @@ struct DesktopDevice: SyncDevice {
 
     /// Gives a folder and its ancestors new ETags without changing its contents.
     func renewETag(of folder: Item) async throws {
-        let (subject, deadline) = (self.request.subject, self.request.stepDeadline)
+        let (subject, deadline) = (self.request.subject, self.request.deadline)
         let drive = self.request.drives.drive(self.drive, for: subject, deadline: deadline)
         do throws(DriveError) {
             let renewed = try await drive.setProperties(
@@ -173,11 +173,11 @@ struct DesktopDevice: SyncDevice {
         mutating func next() async throws -> (Item, ItemNotes)? {
             if self.buffered.isEmpty, self.hasMore, let folder = self.ancestors.last {
                 let request = self.device.request
-                let page = try await request.drive(self.device.drive, isStep: true)
+                let page = try await request.drive(self.device.drive)
                     .page(of: ItemPath(from: folder), after: self.after, limit: Self.pageItems)
                 let notes = try await self.device.notes.send(
                     reading: page.children.map(\.number), below: self.ancestors,
-                    deadline: request.stepDeadline)
+                    deadline: request.deadline)
                 guard notes.run == self.run else { throw DAVProblem.unknownRun }
                 self.buffered = Array(zip(page.children, notes.items))[...]
                 self.after = page.nextKey

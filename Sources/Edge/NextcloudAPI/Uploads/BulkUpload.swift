@@ -142,7 +142,7 @@ struct BulkUpload {
                     do throws(DriveError) {
                         let stored = try await drives.store(
                             SHA1Body(BytesSource(file.bytes)), file.upload, on: loop,
-                            deadline: max(deadline, loop.now + .seconds(10)))
+                            deadline: deadline)
                         return (place, .success(stored))
                     } catch { return (place, .failure(error)) }
                 }

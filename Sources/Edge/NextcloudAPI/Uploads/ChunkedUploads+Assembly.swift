@@ -48,9 +48,7 @@ extension ChunkedUploads {
             file, .upload(folder.id, revision: revision, table, leftOut: leftOut),
             to: target.path, in: self.drive, by: self.request.subject,
             precondition: precondition)
-        // The request's deadline may have passed by now.
-        let deadline = self.request.stepDeadline
-        let place = try await self.request.drives.change(put, deadline: deadline)
+        let place = try await self.request.drives.change(put, deadline: self.request.deadline)
         self.request.drives.objects.newFiles.add(place.item, in: self.drive)
         await FileMethods.respond(
             place, in: self.drive, isNew: target.place == nil, self.request)
@@ -73,7 +71,7 @@ extension ChunkedUploads {
     private func reader(of parts: PartTable, in folder: Folder) async throws -> ObjectReader {
         try await self.request.drives.objects.read(
             parts, of: UploadName(bucket: self.drive, id: folder.id),
-            on: self.request.exchange.loop, deadline: self.request.stepDeadline)
+            on: self.request.exchange.loop, deadline: self.request.deadline)
     }
 
     /// Copies the content into another drive, which encrypts it with a different key.

@@ -105,7 +105,7 @@ package enum CopyMoveMethods {
         do throws(DriveError) {
             _ = try await request.drives.restore(
                 DriveItem(item.number, in: drive), by: request.subject,
-                deadline: request.exchange.loop.now + Self.stepTimeout)
+                deadline: request.deadline)
         } catch {
             // The item stays in the trash, where the user can restore it.
         }

@@ -51,14 +51,9 @@ package enum FileMethods {
             return try await self.put(ExchangeBody(request.exchange), at: path, request)
         }
         let bytes = try await request.body()
-        var request = request
-        // The client may have taken long to send the body.
-        request.deadline = max(request.deadline, request.exchange.loop.now + Self.minCommitTime)
         if try await small.store(bytes, at: path, request) { return }
         try await self.put(BytesSource(bytes), at: request.locate(request.head.path), request)
     }
-
-    private static let minCommitTime: Duration = .seconds(10)
 
     /// Looks the target up, checks the conditions, and stores the file.
     private static func put(
