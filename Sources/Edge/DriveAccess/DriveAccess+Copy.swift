@@ -38,7 +38,7 @@ extension DriveAccess {
     /// - Parameter stepTimeout: The timeout for each step, such as one file.
     package func copy(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws(DriveError) -> LocatedItem {
+    ) async throws -> LocatedItem {
         let source = try await self.source(of: copy, deadline: loop.now + stepTimeout)
         guard !source.item.isFolder else {
             return try await self.finish(copy, of: source, isMove: false, on: loop)
@@ -51,10 +51,10 @@ extension DriveAccess {
     /// The item is copied, and the source goes to the trash once the copy is complete. Old versions
     /// move with it, and links are revoked. A file that is replaced gets only the current content.
     ///
-    /// - Throws: `.refused(.changed)` if the source changed during the copy.
+    /// - Throws: `DriveRefusal.changed` if the source changed during the copy.
     package func move(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws(DriveError) -> LocatedItem {
+    ) async throws -> LocatedItem {
         let source = try await self.source(of: copy, deadline: loop.now + stepTimeout)
         // Jobs can't replace an existing file.
         guard !source.item.isFolder, copy.precondition != .absent else {
@@ -82,7 +82,7 @@ extension DriveAccess {
     func copyVersions(
         of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop,
         stepTimeout: Duration
-    ) async throws(DriveError) {
+    ) async throws {
         let path = ItemPath(from: source.number)
         var subject = try await mover.current(deadline: loop.now + stepTimeout)
         let versions = try await self.all(
@@ -94,35 +94,34 @@ extension DriveAccess {
             upload.details = version.file.details
             upload.imported = ImportedVersion(version, rank: UInt16(rank))
             let found: FoundItem
-            do throws(DriveError) {
+            do {
                 found = try await self.find(
                     path, version: version.file.head.version, in: source.drive, for: subject,
                     withBytes: true, deadline: loop.now + stepTimeout)
-            } catch {
+            } catch DriveRefusal.noSuchItem {
                 // The version has expired since it was listed.
-                guard error == .refused(.noSuchItem) else { throw error }
                 continue
             }
             guard let object = found.object else { continue }
-            do throws(DriveError) {
+            do {
                 _ = try await self.transfer(
                     object, from: source.drive, as: upload, on: loop, stepTimeout: stepTimeout)
             } catch {
-                if error == .refused(.trashFull) { return }
+                if error as? DriveRefusal == .trashFull { return }
                 // An edge that failed during this move has already copied it.
-                guard error == .refused(.nameTaken) else { throw error }
+                guard error as? DriveRefusal == .nameTaken else { throw error }
             }
         }
     }
 
     /// Finishes a move to another drive: moves the source to the trash, and revokes its links.
     ///
-    /// - Throws: `.refused(.changed)` if the source has changed since `change`. It then stays in
+    /// - Throws: `DriveRefusal.changed` if the source has changed since `change`. It then stays in
     ///   place.
     func deleteMoved(
         _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject,
         stepTimeout: Duration
-    ) async throws(DriveError) {
+    ) async throws {
         try await self.drive(
             source.drive, for: subject, deadline: self.environment.now + stepTimeout
         )
@@ -138,17 +137,17 @@ extension DriveAccess {
         } while !start.isEmpty
     }
 
-    private func source(of copy: Copy, deadline: Instant) async throws(DriveError) -> LocatedItem {
+    private func source(of copy: Copy, deadline: Instant) async throws -> LocatedItem {
         let place = try await self.find(
             copy.source, in: copy.sourceDrive, for: copy.subject, deadline: deadline
         ).place
-        guard place.isPresent else { throw .refused(.noSuchItem) }
+        guard place.isPresent else { throw DriveRefusal.noSuchItem }
         return place
     }
 
     private func finish(
         _ copy: Copy, of source: LocatedItem, isMove: Bool, on loop: any EventLoop
-    ) async throws(DriveError) -> LocatedItem {
+    ) async throws -> LocatedItem {
         try await DriveJobs(self, for: copy.subject, on: loop).finish(
             source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive, isMove: isMove,
             createsParents: copy.createsParents)
@@ -156,7 +155,7 @@ extension DriveAccess {
 
     private func copy(
         file: Item, _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws(DriveError) -> LocatedItem {
+    ) async throws -> LocatedItem {
         // The target drive's audit log records the new files.
         if copy.sourceDrive != copy.targetDrive, !copy.isPart {
             self.reads.noteCopy(of: file, in: copy.sourceDrive, by: copy.subject, on: loop)
@@ -167,7 +166,7 @@ extension DriveAccess {
     /// Copies a folder and its properties, without its contents.
     package func createFolder(
         _ copy: Copy, of source: Item, on loop: any EventLoop, _ timeout: Duration
-    ) async throws(DriveError) -> LocatedItem {
+    ) async throws -> LocatedItem {
         let drive = self.drive(copy.targetDrive, for: copy.subject, deadline: loop.now + timeout)
         let folder = try await drive.createFolder(copy.target, createsParents: copy.createsParents)
         guard !source.properties.isEmpty else { return folder }
@@ -177,7 +176,7 @@ extension DriveAccess {
 
     private func copyFile(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws(DriveError) -> LocatedItem {
+    ) async throws -> LocatedItem {
         guard copy.sourceDrive != copy.targetDrive else {
             let deadline = loop.now + stepTimeout
             return try await self.drive(copy.sourceDrive, for: copy.subject, deadline: deadline)
@@ -189,7 +188,7 @@ extension DriveAccess {
             copy.source, in: copy.sourceDrive, for: copy.subject, withBytes: true,
             deadline: loop.now + stepTimeout)
         guard let object = found.object, let file = found.item.file else {
-            throw .refused(.noSuchItem)
+            throw DriveRefusal.noSuchItem
         }
         var upload = Upload(to: copy.target, in: copy.targetDrive, by: copy.subject)
         upload.details = file.details
@@ -204,18 +203,15 @@ extension DriveAccess {
     private func transfer(
         _ object: FoundObject, from drive: BucketName, as upload: Upload, on loop: any EventLoop,
         stepTimeout: Duration
-    ) async throws(DriveError) -> LocatedItem {
+    ) async throws -> LocatedItem {
         var upload = upload
         upload.attributes = object.head.attributes
         upload.stated.sizeBytes = object.head.size
-        let body: ObjectBody
-        do throws(AccessError) {
-            body = ObjectBody(
-                try await self.objects.read(
-                    object, in: drive, on: loop, deadline: loop.now + stepTimeout))
-        } catch { throw .access(error) }
-        do throws(DriveError) {
+        let body = ObjectBody(
+            try await self.objects.read(
+                object, in: drive, on: loop, deadline: loop.now + stepTimeout))
+        do {
             return try await self.store(body, upload, on: loop, deadline: loop.now + stepTimeout)
-        } catch { throw body.error.map { .access($0) } ?? error }
+        } catch { throw body.error ?? error }
     }
 }

@@ -27,9 +27,7 @@ extension DriveAccess {
     }
 
     /// Creates a link, and returns its secret token.
-    package func createLink(
-        _ link: NewLink, deadline: Instant
-    ) async throws(DriveError) -> BearerToken {
+    package func createLink(_ link: NewLink, deadline: Instant) async throws -> BearerToken {
         let secret = BearerToken(
             .link, in: link.drive.slot,
             random: self.environment.randomBytes(BearerToken.randomBytes))
@@ -54,7 +52,7 @@ extension DriveAccess {
     package func revealSecrets(
         of links: [(link: DriveLink, item: Item)], in drive: BucketName, to subject: Subject,
         deadline: Instant
-    ) async throws(DriveError) -> [TokenHash: String] {
+    ) async throws -> [TokenHash: String] {
         guard !links.isEmpty else { return [:] }
         let bucket = try await self.open(drive, deadline: deadline)
         var (secrets, entries) = ([TokenHash: String](), [AuditEntry]())
@@ -62,7 +60,7 @@ extension DriveAccess {
             let encrypted = link.encryptedSecret
             let key = Self.key(of: link.token, in: bucket)
             guard let secret = AES256GCM.open(encrypted[...], key: key, nonce: Self.secretNonce)
-            else { throw .access(.broken("the secret of link \(link.token) can't be decrypted")) }
+            else { throw AccessError.broken("the secret of link \(link.token) can't be decrypted") }
             secrets[link.token] = String(decoding: secret, as: UTF8.self)
             guard let origin = subject.origin else { continue }
             entries.append(
@@ -88,7 +86,7 @@ extension DriveAccess {
     package func change(
         _ link: DriveLink, _ changes: LinkChanges, password: NewSetting<String>? = nil,
         by subject: Subject, deadline: Instant
-    ) async throws(DriveError) {
+    ) async throws {
         var changes = changes
         if let password {
             changes.password = NewSetting(try await self.record(of: password.value, for: subject))
@@ -101,18 +99,18 @@ extension DriveAccess {
     /// Revokes a link. Returns `false` if there is no such link.
     package func revoke(
         _ link: DriveLink, by subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> Bool {
+    ) async throws -> Bool {
         let delete = DeleteDriveLink(link.token, in: link.item.drive, by: subject)
         return try await self.submit(delete, deadline: deadline) == .linkDeleted
     }
 
-    private func record(of password: String?, for subject: Subject) async throws(DriveError)
+    private func record(of password: String?, for subject: Subject) async throws
         -> PasswordRecord?
     {
         guard let password else { return nil }
         guard let record = await self.passwords.record(of: password, from: subject.origin?.address)
         else {
-            throw .access(.unavailable("too many passwords are being hashed"))
+            throw AccessError.unavailable("too many passwords are being hashed")
         }
         return record
     }
@@ -124,7 +122,7 @@ extension DriveAccess {
     package func count(
         _ step: CountDownload.Step, of ticket: DownloadTicket, sizeBytes: UInt64,
         by link: DriveLink, deadline: Instant
-    ) async throws(DriveError) -> Bool {
+    ) async throws -> Bool {
         let count = CountDownload(
             step, of: ticket, sizeBytes: sizeBytes, by: link.token, in: link.item.drive.slot)
         return try await self.submit(count, deadline: deadline) == .downloadCounted
@@ -143,14 +141,13 @@ extension DriveAccess {
     /// - Parameter address: The client's address, for the audit log.
     package func link(
         _ text: String, address: String, deadline: Instant
-    ) async throws(DriveError) -> OpenedLink? {
+    ) async throws -> OpenedLink? {
         guard let secret = BearerToken(text), secret.kind == .link else { return nil }
         let link: DriveLink
-        do throws(DriveError) {
+        do {
             link = try await self.query(
                 DriveLinkQuery(TokenHash(of: text), in: secret.slot), deadline: deadline)
-        } catch {
-            guard case .refused = error else { throw error }
+        } catch is DriveRefusal {
             return nil
         }
         guard !self.hasExpired(link),
@@ -188,7 +185,7 @@ extension DriveAccess {
     /// Returns the links to an item, with their states. The subject must be a manager.
     package func links(
         to path: ItemPath, in drive: BucketName, for subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> [ListedLink] {
+    ) async throws -> [ListedLink] {
         let links = try await self.query(
             DriveLinksQuery(to: path, in: drive, for: subject), deadline: deadline)
         // All links are to the same item, so the state depends only on the creator.
@@ -213,7 +210,7 @@ extension DriveAccess {
     /// them. The subject must be an editor, and gets the links themselves only as a manager.
     package func nestedLinks(
         below item: DriveItem, for subject: Subject, limit: Int, deadline: Instant
-    ) async throws(DriveError) -> (count: Int, links: [DriveLink]) {
+    ) async throws -> (count: Int, links: [DriveLink]) {
         var (count, links, start) = (0, [DriveLink](), [UInt8]())
         repeat {
             let page = try await self.query(
@@ -231,10 +228,8 @@ extension DriveAccess {
     }
 
     /// Checks that the link's creator could still create it, and that its item exists.
-    private func state(
-        of link: DriveLink, deadline: Instant
-    ) async throws(DriveError) -> LinkState {
-        do throws(DriveError) {
+    private func state(of link: DriveLink, deadline: Instant) async throws -> LinkState {
+        do {
             let creator = try await self.query(UserQuery(link.creator), deadline: deadline)
             guard !creator.isDisabled else {
                 return creator.isRemoved ? .creatorRemoved : .creatorDisabled
@@ -247,8 +242,7 @@ extension DriveAccess {
             ).place
             guard place.role >= .manager else { return .creatorLostRole }
             return place.isPresent ? .active(creator: subject) : .itemDeleted
-        } catch {
-            guard case .refused = error else { throw error }
+        } catch is DriveRefusal {
             return .creatorLostRole
         }
     }

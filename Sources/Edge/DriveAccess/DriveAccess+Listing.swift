@@ -11,7 +11,7 @@ extension DriveAccess {
     /// - Parameter includesRevoked: Whether to add those that were revoked in the last 90 days.
     package func shares(
         with subject: Subject, includesRevoked: Bool = false, deadline: Instant
-    ) async throws(DriveError) -> [Share] {
+    ) async throws -> [Share] {
         var shares: [Share] = []
         for recipient in [subject.user] + subject.teams.map(\.team) {
             let query = SharesQuery(with: recipient, for: subject.user)
@@ -36,47 +36,44 @@ extension DriveAccess {
     /// Other roles need no separate check, because reading the item requires a valid grant.
     package func confirmsUploader(
         _ share: Share, for subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> Bool {
+    ) async throws -> Bool {
         guard share.notice.role == .uploader else { return false }
         let item = share.notice.item
         var query = UploadPreflightQuery(
             for: 0, at: ItemPath(from: item.number), in: item.drive, by: subject)
         query.precondition = .present
-        do { return try await self.query(query, deadline: deadline).refusal == nil } catch {
-            guard case .refused = error else { throw error }
+        do {
+            return try await self.query(query, deadline: deadline).refusal == nil
+        } catch is DriveRefusal {
             return false
         }
     }
 
     /// Accepts or declines an item that is shared with the user or with their teams.
     ///
-    /// - Throws: `.refused(.noSuchItem)` if it isn't.
+    /// - Throws: `DriveRefusal.noSuchItem` if it isn't.
     package func answerShare(
         of item: DriveItem, for subject: Subject, isDeclined: Bool, deadline: Instant
-    ) async throws(DriveError) {
+    ) async throws {
         let recipients = try await self.shares(with: subject, deadline: deadline)
             .filter { $0.notice.item == item }.map(\.notice.recipient)
-        guard !recipients.isEmpty else { throw .refused(.noSuchItem) }
+        guard !recipients.isEmpty else { throw DriveRefusal.noSuchItem }
         for recipient in recipients {
             let answer = AnswerShare(
                 item, by: subject, in: recipient == subject.user ? nil : recipient,
                 isDeclined: isDeclined)
             let outcome = try await self.submit(answer, deadline: deadline)
-            if outcome == .forbidden { throw .refused(.forbidden) }
+            if outcome == .forbidden { throw DriveRefusal.forbidden }
         }
     }
 
     /// Returns the drives of the user's teams.
-    package func teamDrives(
-        of subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> [BucketName] {
+    package func teamDrives(of subject: Subject, deadline: Instant) async throws -> [BucketName] {
         var drives: [BucketName] = []
         for team in subject.teams {
-            do throws(AccessError) {
-                drives += try await self.objects.buckets.listBuckets(
-                    of: team.team.owner, deadline: deadline
-                ).filter(\.isDrive).map(\.name)
-            } catch { throw .access(error) }
+            drives += try await self.objects.buckets.listBuckets(
+                of: team.team.owner, deadline: deadline
+            ).filter(\.isDrive).map(\.name)
         }
         return drives
     }
@@ -84,7 +81,7 @@ extension DriveAccess {
     /// Looks up items, omitting those that are deleted or that the subject can't see.
     package func places(
         of items: [DriveItem], for subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> [DriveItem: LocatedItem] {
+    ) async throws -> [DriveItem: LocatedItem] {
         var known: Set<DriveItem> = []
         let wanted = items.filter { known.insert($0).inserted }
         var places: [DriveItem: LocatedItem] = [:]
@@ -92,7 +89,7 @@ extension DriveAccess {
         for (item, answer) in zip(wanted, answers) {
             switch answer {
             case .success(let place): if place.isPresent { places[item] = place }
-            case .failure(.refused): continue
+            case .failure(is DriveRefusal): continue
             case .failure(let error): throw error
             }
         }
@@ -102,8 +99,8 @@ extension DriveAccess {
     /// Looks up items, including deleted ones. Returns a result for each, in the given order.
     package func find(
         _ items: [DriveItem], for subject: Subject, deadline: Instant
-    ) async -> [Result<LocatedItem, DriveError>] {
-        await Self.concurrently(items) { (item) async throws(DriveError) in
+    ) async -> [Result<LocatedItem, any Error>] {
+        await Self.concurrently(items) { item in
             try await self.find(
                 ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline
             ).place
@@ -112,13 +109,7 @@ extension DriveAccess {
 
     /// Starts watching drives for changes. The caller must call `objects.driveWatchers.end`
     /// afterwards.
-    package func watch(
-        _ drives: Set<BucketName>, deadline: Instant
-    ) async throws(DriveError) -> DriveWatch {
-        do throws(AccessError) {
-            return try await self.objects.metadata.mappingErrors { () throws(ClusterError) in
-                try await self.objects.driveWatchers.watch(Array(drives), deadline: deadline)
-            }
-        } catch { throw .access(error) }
+    package func watch(_ drives: Set<BucketName>, deadline: Instant) async throws -> DriveWatch {
+        try await self.objects.driveWatchers.watch(Array(drives), deadline: deadline)
     }
 }

@@ -9,28 +9,28 @@ extension DriveAccess {
 
     /// Restores an item from the trash, and adds "(restored)" to its name if that is taken.
     ///
-    /// - Throws: `.refused(.noSuchItem)` if the item isn't in the trash.
+    /// - Throws: `DriveRefusal.noSuchItem` if the item isn't in the trash.
     package func restore(
         _ item: DriveItem, by subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> LocatedItem {
+    ) async throws -> LocatedItem {
         let path = ItemPath(from: item.number)
         let found = try await self.find(path, in: item.drive, for: subject, deadline: deadline)
-        guard !found.place.isPresent else { throw .refused(.noSuchItem) }
+        guard !found.place.isPresent else { throw DriveRefusal.noSuchItem }
         let drive = self.drive(item.drive, for: subject, deadline: deadline)
         for count in 0..<Self.maxNames {
             let mark = count == 0 ? "" : count == 1 ? " (restored)" : " (restored \(count))"
             guard let name = found.item.name.with(mark, isFolder: found.item.isFolder) else {
                 break
             }
-            do throws(DriveError) {
+            do {
                 return try await drive.restore(found.place, as: name)
             } catch {
                 // A concurrent request has restored it.
-                if error == .refused(.changed) { throw .refused(.noSuchItem) }
-                guard error == .refused(.nameTaken) else { throw error }
+                if error as? DriveRefusal == .changed { throw DriveRefusal.noSuchItem }
+                guard error as? DriveRefusal == .nameTaken else { throw error }
             }
         }
-        throw .refused(.nameTaken)
+        throw DriveRefusal.nameTaken
     }
 
     /// Restores many items, with a result that doesn't depend on their order. Folders are restored
@@ -43,7 +43,7 @@ extension DriveAccess {
     package func restore(
         _ items: [(place: LocatedItem, drive: BucketName)], by subject: Subject,
         stepTimeout: Duration
-    ) async -> [Result<LocatedItem, DriveError>] {
+    ) async -> [Result<LocatedItem, any Error>] {
         struct Name: Hashable {
             let folder: DriveItem
             let key: [UInt8]
@@ -59,9 +59,9 @@ extension DriveAccess {
             let isLatest = names.insert(Name(folder: folder, key: place.item.name.key)).inserted
             rounds[2 * place.folders.count + (isLatest ? 0 : 1), default: []].append(index)
         }
-        var results = items.map { Result<LocatedItem, DriveError>.success($0.place) }
+        var results = items.map { Result<LocatedItem, any Error>.success($0.place) }
         for (_, round) in rounds.sorted(by: { $0.key < $1.key }) {
-            let restored = await Self.concurrently(round) { (index) async throws(DriveError) in
+            let restored = await Self.concurrently(round) { index in
                 try await self.restoreUnlessPresent(
                     DriveItem(items[index].place.item.number, in: items[index].drive), by: subject,
                     deadline: self.environment.now + stepTimeout)
@@ -73,11 +73,11 @@ extension DriveAccess {
 
     private func restoreUnlessPresent(
         _ item: DriveItem, by subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> LocatedItem {
-        do throws(DriveError) {
+    ) async throws -> LocatedItem {
+        do {
             return try await self.restore(item, by: subject, deadline: deadline)
         } catch {
-            guard error == .refused(.noSuchItem) else { throw error }
+            guard error as? DriveRefusal == .noSuchItem else { throw error }
             // It was restored with its folder, or by a request whose response was lost.
             let found = try await self.find(
                 ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline)
@@ -88,19 +88,19 @@ extension DriveAccess {
 
     /// Permanently deletes one old version of a file, or all of them if `version` is `nil`.
     ///
-    /// - Throws: `.refused(.noSuchItem)` if the file has no old version with that ID.
+    /// - Throws: `DriveRefusal.noSuchItem` if the file has no old version with that ID.
     package func deleteVersions(
         _ version: VersionID?, of path: ItemPath, in drive: BucketName, by subject: Subject,
         deadline: Instant
-    ) async throws(DriveError) {
+    ) async throws {
         let oldest = version ?? VersionID(rawValue: 0)
         var latest: VersionID? = version ?? VersionID(rawValue: .max)
         while let start = latest {
             let command = DeleteFileVersions(oldest...start, of: path, in: drive, by: subject)
             switch try await self.submit(command, deadline: deadline) {
-            case .driveRefused(let refusal): throw .refused(refusal)
+            case .driveRefused(let refusal): throw refusal
             case .fileVersionsDeleted(let count, let next):
-                guard version == nil || count > 0 else { throw .refused(.noSuchItem) }
+                guard version == nil || count > 0 else { throw DriveRefusal.noSuchItem }
                 latest = next
             }
         }
@@ -109,13 +109,13 @@ extension DriveAccess {
     /// Permanently deletes everything in a drive's trash.
     package func emptyTrash(
         of drive: BucketName, by subject: Subject, deadline: Instant
-    ) async throws(DriveError) {
+    ) async throws {
         while true {
             switch try await self.submit(EmptyTrash(of: drive, by: subject), deadline: deadline) {
             case .trashNotEmpty: continue
             case .trashEmptied: return
-            case .noSuchBucket: throw .refused(.noSuchDrive)
-            case .forbidden: throw .refused(.forbidden)
+            case .noSuchBucket: throw DriveRefusal.noSuchDrive
+            case .forbidden: throw DriveRefusal.forbidden
             }
         }
     }

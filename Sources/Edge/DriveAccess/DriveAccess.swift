@@ -12,13 +12,15 @@ import ObjectAccess
 import Primitives
 import Telemetry
 
+extension DriveRefusal: Error {}
+
 /// An edge's access to drives.
 ///
 /// Each operation is one call to the drive's group on behalf of one user. The group resolves the
 /// path and checks the permission together. Edges don't cache the tree.
 ///
-/// Unless noted otherwise, methods throw `DriveError.refused` if the drive rejects the operation,
-/// and `DriveError.access` if the cluster fails.
+/// Unless noted otherwise, methods throw a `DriveRefusal` if the drive rejects the operation,
+/// and an `AccessError` if the cluster fails.
 package final class DriveAccess: Sendable {
     /// The object layer, which stores and reads the content of files.
     package let objects: ObjectAccess
@@ -59,18 +61,13 @@ package final class DriveAccess: Sendable {
 
     /// Runs a query on the group of a drive or user.
     ///
-    /// - Throws: `.refused(.noSuchItem)` or `.refused(.noSuchDrive)` if there is no result.
-    package func query<Q: Query>(
-        _ query: Q, deadline: Instant
-    ) async throws(DriveError) -> Q.Answer {
-        let result: QueryResult<Q.Answer>
-        do throws(AccessError) {
-            result = try await self.objects.metadata.query(query, deadline: deadline)
-        } catch { throw .access(error) }
+    /// - Throws: `DriveRefusal.noSuchItem` or `DriveRefusal.noSuchDrive` if there is no result.
+    package func query<Q: Query>(_ query: Q, deadline: Instant) async throws -> Q.Answer {
+        let result = try await self.objects.metadata.query(query, deadline: deadline)
         switch result {
         case .found(let answer): return answer
-        case .absent: throw .refused(.noSuchItem)
-        case .noSuchBucket: throw .refused(.noSuchDrive)
+        case .absent: throw DriveRefusal.noSuchItem
+        case .noSuchBucket: throw DriveRefusal.noSuchDrive
         }
     }
 
@@ -79,7 +76,7 @@ package final class DriveAccess: Sendable {
     /// - Throws: As `query` does.
     package func all<Q: PagedQuery, Element>(
         _ query: Q, limit: Int = CatalogLimits.listPage, deadline: Instant
-    ) async throws(DriveError) -> [Element] where Q.Answer == Page<Element, KeySuffix> {
+    ) async throws -> [Element] where Q.Answer == Page<Element, KeySuffix> {
         var (query, elements) = (query, [Element]())
         repeat {
             let page = try await self.query(query, deadline: deadline)
@@ -90,25 +87,21 @@ package final class DriveAccess: Sendable {
     }
 
     /// Submits a command and returns its outcome.
-    package func submit<C: Command>(
-        _ command: C, deadline: Instant
-    ) async throws(DriveError) -> C.Outcome {
-        do throws(AccessError) {
-            return try await self.objects.metadata.submit(command, deadline: deadline)
-        } catch { throw .access(error) }
+    package func submit<C: Command>(_ command: C, deadline: Instant) async throws -> C.Outcome {
+        try await self.objects.metadata.submit(command, deadline: deadline)
     }
 
     /// Submits a command that changes an item, and returns the item's new state. Prefer the methods
     /// of `DriveHandle`.
     package func change<C: Command>(
         _ command: C, deadline: Instant
-    ) async throws(DriveError) -> LocatedItem where C.Outcome == DriveOutcome {
+    ) async throws -> LocatedItem where C.Outcome == DriveOutcome {
         let outcome = try await self.submit(command, deadline: deadline)
         switch outcome {
         case .itemChanged(let item): return item
-        case .driveRefused(let refusal): throw .refused(refusal)
+        case .driveRefused(let refusal): throw refusal
         case .bucketReplaced, .chunkMarkedForDeletion:
-            throw .access(.broken("unexpected outcome of a command without content"))
+            throw AccessError.broken("unexpected outcome of a command without content")
         }
     }
 
@@ -118,14 +111,14 @@ package final class DriveAccess: Sendable {
     /// - Parameter limit: The maximum number of calls in flight. A group commits them in batches.
     package static func concurrently<Input: Sendable, Output: Sendable>(
         _ inputs: [Input], limit: Int = 64,
-        call: @escaping @Sendable (Input) async throws(DriveError) -> Output
-    ) async -> [Result<Output, DriveError>] {
-        await withTaskGroup(of: (Int, Result<Output, DriveError>).self) { group in
-            var results: [(Int, Result<Output, DriveError>)] = []
+        call: @escaping @Sendable (Input) async throws -> Output
+    ) async -> [Result<Output, any Error>] {
+        await withTaskGroup(of: (Int, Result<Output, any Error>).self) { group in
+            var results: [(Int, Result<Output, any Error>)] = []
             for (index, input) in inputs.enumerated() {
                 if index >= limit, let result = await group.next() { results.append(result) }
                 group.addTask {
-                    do throws(DriveError) {
+                    do {
                         let output = try await call(input)
                         return (index, .success(output))
                     } catch { return (index, .failure(error)) }
@@ -145,7 +138,7 @@ package final class DriveAccess: Sendable {
         _ path: ItemPath, version: VersionID? = nil, in drive: BucketName,
         for subject: some SubjectConvertible,
         withBytes: Bool = false, deadline: Instant
-    ) async throws(DriveError) -> FoundItem {
+    ) async throws -> FoundItem {
         try await self.query(
             ItemQuery(path, version: version, in: drive, for: subject, withManifest: withBytes),
             deadline: deadline)
@@ -181,12 +174,9 @@ package final class DriveAccess: Sendable {
     /// Stores a file. Returns once its content is durable and the file is committed to the tree.
     package func store(
         _ source: any BodySource, _ upload: Upload, on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveError) -> LocatedItem {
-        guard upload.attributes.fitsDrive else { throw .refused(.mediaTypeTooLong) }
-        let outcome: DriveOutcome
-        do throws(AccessError) { try self.objects.bodies.checkSize(upload.stated) } catch {
-            throw .access(error)
-        }
+    ) async throws -> LocatedItem {
+        guard upload.attributes.fitsDrive else { throw DriveRefusal.mediaTypeTooLong }
+        try self.objects.bodies.checkSize(upload.stated)
         let bucket = try await self.open(upload.drive, deadline: deadline)
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
         let size = upload.stated.sizeBytes
@@ -199,36 +189,32 @@ package final class DriveAccess: Sendable {
         if !isOwn, !isInline {
             self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
         }
-        do throws(AccessError) {
-            outcome = try await self.store(source, upload, in: bucket, on: loop, deadline: deadline)
-        } catch { throw .access(error) }
+        let outcome = try await self.store(source, upload, in: bucket, on: loop, deadline: deadline)
         switch outcome {
         case .itemChanged(let place):
             self.objects.newFiles.add(place.item, in: upload.drive)
             return place.maskingName(as: upload.path.names.last)
-        case .driveRefused(let refusal): throw .refused(refusal)
-        case .bucketReplaced: throw .access(self.objects.buckets.bucketReplaced(bucket))
-        case .chunkMarkedForDeletion: throw .access(self.objects.bodies.lateCommit())
+        case .driveRefused(let refusal): throw refusal
+        case .bucketReplaced: throw self.objects.buckets.bucketReplaced(bucket)
+        case .chunkMarkedForDeletion: throw self.objects.bodies.lateCommit()
         }
     }
 
     /// Returns a drive's bucket, with its key.
-    package func open(
-        _ drive: BucketName, deadline: Instant
-    ) async throws(DriveError) -> OpenBucket {
+    package func open(_ drive: BucketName, deadline: Instant) async throws -> OpenBucket {
         do throws(AccessError) {
             let bucket = try await self.objects.buckets.open(drive, deadline: deadline)
             if bucket.bucket.isDrive { return bucket }
         } catch {
-            guard case .noSuchBucket = error else { throw .access(error) }
+            guard case .noSuchBucket = error else { throw error }
         }
-        throw .refused(.noSuchDrive)
+        throw DriveRefusal.noSuchDrive
     }
 
     /// Throws if the group would refuse the file, so that large bodies aren't sent and stored in
     /// vain. The group still decides at commit. Owners' small files skip this, since they arrive
     /// faster than the check. So do all inline files, which reach no store before the commit.
-    func preflight(for upload: Upload, deadline: Instant) async throws(DriveError) {
+    func preflight(for upload: Upload, deadline: Instant) async throws {
         var query = UploadPreflightQuery(
             for: upload.stated.sizeBytes ?? 0, at: upload.path, in: upload.drive, by: upload.subject
         )
@@ -236,7 +222,7 @@ package final class DriveAccess: Sendable {
         query.precondition = upload.precondition
         query.createsParents = upload.createsParents
         if let refusal = try await self.query(query, deadline: deadline).refusal {
-            throw .refused(refusal)
+            throw refusal
         }
     }
 
@@ -262,21 +248,13 @@ package final class DriveAccess: Sendable {
     private func store(
         _ source: any BodySource, _ upload: Upload, in bucket: OpenBucket, on loop: any EventLoop,
         deadline: Instant
-    ) async throws(AccessError) -> DriveOutcome {
+    ) async throws -> DriveOutcome {
         let bodies = self.objects.bodies
         let sender = LiveSubject(upload.subject, self)
         let (file, body) = try await self.write(
             source, upload.stated, upload.attributes, upload.details, in: bucket, on: loop,
             deadline: deadline)
-        let subject: Subject
-        do throws(DriveError) {
-            subject = try await sender.current(deadline: body.commitDeadline)
-        } catch {
-            switch error {
-            case .refused(let refusal): return .driveRefused(refusal)
-            case .access(let failure): throw failure
-            }
-        }
+        let subject = try await sender.current(deadline: body.commitDeadline)
         func put(_ content: FileContent) -> PutFile {
             var put = PutFile(
                 file, content, to: upload.path, in: upload.drive, by: subject,
@@ -296,7 +274,9 @@ package final class DriveAccess: Sendable {
                 referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
             ) { put(.object($0)) }
         case .upload(let long):
-            guard upload.conditions == nil else { throw .broken("a large file has conditions") }
+            guard upload.conditions == nil else {
+                throw AccessError.broken("a large file has conditions")
+            }
             return try await bodies.submit(
                 put(.upload(long.name.id, revision: long.revision, long.parts)), referencing: long,
                 on: loop, deadline: body.commitDeadline
@@ -337,7 +317,7 @@ package final class DriveAccess: Sendable {
         self.objects.metadata.lease?.require(requirement) { deadline in
             do {
                 return try await check(drives, try await live.current(deadline: deadline), deadline)
-            } catch DriveError.refused {
+            } catch is DriveRefusal {
                 return false
             }
         }

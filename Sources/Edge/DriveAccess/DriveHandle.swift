@@ -5,32 +5,28 @@ import Primitives
 /// The operations on the items of one drive, on behalf of one user.
 ///
 /// Each operation is a single command or query. The drive's group checks the user's permission,
-/// and a change returns the item in its new state. Every operation throws `Failure`, which the
-/// caller derives from a `DriveError`, so that an API gets its own error type.
-package struct DriveHandle<Failure: Error> {
+/// and a change returns the item in its new state. Errors are those of `DriveAccess`.
+package struct DriveHandle {
     private let access: DriveAccess
     private let name: BucketName
     private let subject: Subject
     private let deadline: () -> Instant
-    private let mapError: (DriveError) async -> Failure
 
     /// - Parameter deadline: Evaluated for each operation, so `now + timeout` gives each its own.
     package init(
         _ name: BucketName, of access: DriveAccess, for subject: Subject,
-        deadline: @autoclosure @escaping () -> Instant,
-        mapError: @escaping (DriveError) async -> Failure
+        deadline: @autoclosure @escaping () -> Instant
     ) {
         self.access = access
         self.name = name
         self.subject = subject
         self.deadline = deadline
-        self.mapError = mapError
     }
 
     // MARK: Reading
 
     /// Returns the drive's quota and usage, and the user's role in it.
-    package func usage() async throws(Failure) -> DriveUsage {
+    package func usage() async throws -> DriveUsage {
         try await self.query(DriveQuery(self.name, for: self.subject))
     }
 
@@ -40,7 +36,7 @@ package struct DriveHandle<Failure: Error> {
     package func page(
         of folder: ItemPath, after: [UInt8]? = nil, limit: Int = CatalogLimits.itemPage,
         withSharing: Bool = false
-    ) async throws(Failure) -> FolderPage {
+    ) async throws -> FolderPage {
         var query = ChildrenQuery(
             of: folder, in: self.name, for: self.subject, after: after, limit: limit)
         query.withSharing = withSharing
@@ -64,9 +60,7 @@ package struct DriveHandle<Failure: Error> {
         fileprivate var hasMore = true
 
         /// Returns the next child, or `nil` after the last one.
-        ///
-        /// - Throws: `Failure` if the next page can't be listed.
-        package mutating func next() async throws(Failure) -> Item? {
+        package mutating func next() async throws -> Item? {
             if self.buffered.isEmpty, self.hasMore {
                 let page = try await self.drive.page(
                     of: self.folder, after: self.after, limit: self.pageSize)
@@ -78,23 +72,23 @@ package struct DriveHandle<Failure: Error> {
     }
 
     /// Returns why the drive would refuse any file at or below a path, or `nil` if it wouldn't.
-    package func refusalOfUpload(to path: ItemPath) async throws(Failure) -> DriveRefusal? {
+    package func refusalOfUpload(to path: ItemPath) async throws -> DriveRefusal? {
         try await self.query(
             UploadPreflightQuery(for: 0, at: path, in: self.name, by: self.subject)
         ).refusal
     }
 
     /// Returns the locks that cover an item or are on its descendants.
-    package func locks(of path: ItemPath) async throws(Failure) -> FoundLocks {
+    package func locks(of path: ItemPath) async throws -> FoundLocks {
         let now = self.access.clusterTime
         return try await self.query(LocksQuery(path, in: self.name, for: self.subject, at: now))
     }
 
     /// Throws if a lock forbids moving or deleting an item. Commands check that too, but an
     /// operation that takes several shouldn't fail halfway.
-    package func checkLocks(toRemove path: ItemPath) async throws(Failure) {
+    package func checkLocks(toRemove path: ItemPath) async throws {
         guard try await self.locks(of: path).allowsRemoving else {
-            throw await self.mapError(.refused(.locked))
+            throw DriveRefusal.locked
         }
     }
 
@@ -104,7 +98,7 @@ package struct DriveHandle<Failure: Error> {
     @discardableResult
     package func createFolder(
         _ path: ItemPath, createsParents: Bool = false
-    ) async throws(Failure) -> LocatedItem {
+    ) async throws -> LocatedItem {
         try await self.change(
             CreateFolder(path, in: self.name, by: self.subject, createsParents: createsParents))
     }
@@ -117,7 +111,7 @@ package struct DriveHandle<Failure: Error> {
     package func move(
         _ source: ItemPath, to target: ItemPath, createsParents: Bool = false,
         replaces: Bool = false, precondition: ItemPrecondition = .none, mayRestore: Bool = false
-    ) async throws(Failure) -> LocatedItem {
+    ) async throws -> LocatedItem {
         let precondition = precondition == .none && !mayRestore ? .present : precondition
         return try await self.change(
             MoveItem(
@@ -137,7 +131,7 @@ package struct DriveHandle<Failure: Error> {
         _ source: ItemPath, version: VersionID? = nil, to target: ItemPath,
         createsParents: Bool = false, details: FileDetails? = nil,
         precondition: ItemPrecondition = .none
-    ) async throws(Failure) -> LocatedItem {
+    ) async throws -> LocatedItem {
         var copy = CopyFile(
             source, version: version, to: target, in: self.name, by: self.subject,
             missingFolders: createsParents ? .created : .refused, precondition: precondition)
@@ -149,16 +143,14 @@ package struct DriveHandle<Failure: Error> {
     @discardableResult
     package func delete(
         _ path: ItemPath, precondition: ItemPrecondition = .none
-    ) async throws(Failure) -> LocatedItem {
+    ) async throws -> LocatedItem {
         try await self.change(
             DeleteItem(path, in: self.name, by: self.subject, precondition: precondition))
     }
 
     /// Restores a deleted item to its former folder, or to the nearest ancestor that still exists.
     /// A user who sees nothing above a shared folder restores to that folder.
-    package func restore(
-        _ place: LocatedItem, as name: ItemName
-    ) async throws(Failure) -> LocatedItem {
+    package func restore(_ place: LocatedItem, as name: ItemName) async throws -> LocatedItem {
         let folder = place.folders.prefix { $0.isPresent }.last?.number ?? place.top
         // Someone else may have restored and moved it since `place` was read.
         return try await self.move(
@@ -168,7 +160,7 @@ package struct DriveHandle<Failure: Error> {
 
     /// Permanently deletes an item that is in the trash.
     @discardableResult
-    package func purge(_ item: ItemNumber) async throws(Failure) -> LocatedItem {
+    package func purge(_ item: ItemNumber) async throws -> LocatedItem {
         try await self.change(PurgeItem(item, in: self.name, by: self.subject))
     }
 
@@ -179,33 +171,31 @@ package struct DriveHandle<Failure: Error> {
     package func setRole(
         _ role: DriveRole?, of recipient: UserName, on path: ItemPath,
         expires: NewSetting<Timestamp>? = nil
-    ) async throws(Failure) -> LocatedItem {
+    ) async throws -> LocatedItem {
         var set = SetGrant(role, to: recipient, on: path, in: self.name, by: self.subject)
         set.expires = expires
         return try await self.change(set)
     }
 
     /// Releases a lock that covers an item: the user's own, or as a manager, anyone's.
-    package func unlock(_ path: ItemPath, token: LockToken) async throws(Failure) {
+    package func unlock(_ path: ItemPath, token: LockToken) async throws {
         _ = try await self.change(UnlockItem(token, on: path, in: self.name, by: self.subject))
     }
 
     /// Cancels a client's requests that are still on their way, and returns its new epoch.
-    package func fence(_ writer: UInt64, at path: ItemPath) async throws(Failure) -> UInt64 {
+    package func fence(_ writer: UInt64, at path: ItemPath) async throws -> UInt64 {
         let command = FenceWriter(writer, at: path, in: self.name, by: self.subject)
-        do throws(DriveError) {
-            switch try await self.access.submit(command, deadline: self.deadline()) {
-            case .writerFenced(let epoch): return epoch
-            case .noSuchItem: throw .refused(.noSuchItem)
-            }
-        } catch { throw await self.mapError(error) }
+        switch try await self.access.submit(command, deadline: self.deadline()) {
+        case .writerFenced(let epoch): return epoch
+        case .noSuchItem: throw DriveRefusal.noSuchItem
+        }
     }
 
     /// Replaces an item's encoded WebDAV properties.
     @discardableResult
     package func setProperties(
         _ properties: [UInt8], of path: ItemPath, precondition: ItemPrecondition = .none
-    ) async throws(Failure) -> LocatedItem {
+    ) async throws -> LocatedItem {
         try await self.change(
             SetProperties(
                 properties, of: path, in: self.name, by: self.subject, precondition: precondition))
@@ -215,7 +205,7 @@ package struct DriveHandle<Failure: Error> {
     package func setMetadata(
         _ attributes: ObjectAttributes, modifiedNanoseconds: Int64?, of path: ItemPath,
         precondition: ItemPrecondition
-    ) async throws(Failure) {
+    ) async throws {
         _ = try await self.change(
             SetFileMetadata(
                 path, in: self.name, by: self.subject, attributes: attributes,
@@ -225,36 +215,32 @@ package struct DriveHandle<Failure: Error> {
     /// Sets or clears a file's executable bit, without creating a version.
     package func setExecutable(
         _ isExecutable: Bool, of path: ItemPath, precondition: ItemPrecondition
-    ) async throws(Failure) -> LocatedItem {
+    ) async throws -> LocatedItem {
         try await self.change(
             SetFileMetadata(
                 path, in: self.name, by: self.subject, isExecutable: isExecutable,
                 precondition: precondition))
     }
 
-    private func query<Q: Query>(_ query: Q) async throws(Failure) -> Q.Answer {
-        do throws(DriveError) {
-            return try await self.access.query(query, deadline: self.deadline())
-        } catch { throw await self.mapError(error) }
+    private func query<Q: Query>(_ query: Q) async throws -> Q.Answer {
+        try await self.access.query(query, deadline: self.deadline())
     }
 
     private func change<C: Command>(
         _ command: C
-    ) async throws(Failure) -> LocatedItem where C.Outcome == DriveOutcome {
-        do throws(DriveError) {
-            return try await self.access.change(command, deadline: self.deadline())
-        } catch { throw await self.mapError(error) }
+    ) async throws -> LocatedItem where C.Outcome == DriveOutcome {
+        try await self.access.change(command, deadline: self.deadline())
     }
 }
 
 extension DriveAccess {
-    /// Returns a handle whose operations throw `DriveError`.
+    /// Returns a handle on a drive, for one user.
     ///
     /// - Parameter deadline: Evaluated for each operation.
     package func drive(
         _ name: BucketName, for subject: Subject, deadline: @autoclosure @escaping () -> Instant
-    ) -> DriveHandle<DriveError> {
-        DriveHandle(name, of: self, for: subject, deadline: deadline()) { $0 }
+    ) -> DriveHandle {
+        DriveHandle(name, of: self, for: subject, deadline: deadline())
     }
 }
 

@@ -9,7 +9,7 @@ import Wire
 /// Runs folder copies, moves between drives and rewinds as jobs, which can outlive their request
 /// and their edge.
 ///
-/// Methods throw `DriveError.refused` if the drive rejects the operation, and `.access` if the
+/// Methods throw a `DriveRefusal` if the drive rejects the operation, and an `AccessError` if the
 /// cluster fails it.
 package struct DriveJobs: Sendable {
     private static let stepTimeout: Duration = .seconds(30)
@@ -36,7 +36,7 @@ package struct DriveJobs: Sendable {
     package func start(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
         in targetDrive: BucketName, isMove: Bool, createsParents: Bool = false
-    ) async throws(DriveError) -> DriveJob {
+    ) async throws -> DriveJob {
         try await self.run(
             try await self.prepare(
                 source, in: drive, to: target, in: targetDrive, isMove: isMove,
@@ -48,7 +48,7 @@ package struct DriveJobs: Sendable {
     package func finish(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
         in targetDrive: BucketName, isMove: Bool, createsParents: Bool = false
-    ) async throws(DriveError) -> LocatedItem {
+    ) async throws -> LocatedItem {
         let job = try await self.prepare(
             source, in: drive, to: target, in: targetDrive, isMove: isMove,
             createsParents: createsParents)
@@ -64,9 +64,9 @@ package struct DriveJobs: Sendable {
     private func prepare(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
         in targetDrive: BucketName, isMove: Bool, createsParents: Bool
-    ) async throws(DriveError) -> DriveJob {
+    ) async throws -> DriveJob {
         let deadline = self.loop.now + Self.stepTimeout
-        guard let name = target.names.last else { throw .refused(.nameTaken) }
+        guard let name = target.names.last else { throw DriveRefusal.nameTaken }
         if isMove {
             try await self.drives.drive(drive, for: self.subject, deadline: deadline)
                 .checkLocks(toRemove: ItemPath(from: source.item.number))
@@ -79,19 +79,21 @@ package struct DriveJobs: Sendable {
             : try await self.drives.find(
                 above, in: targetDrive, for: self.subject, deadline: deadline
             ).place
-        guard folder.item.isFolder else { throw .refused(.wrongKind) }
-        guard folder.role >= .editor else { throw .refused(.forbidden) }
+        guard folder.item.isFolder else { throw DriveRefusal.wrongKind }
+        guard folder.role >= .editor else { throw DriveRefusal.forbidden }
         if drive == targetDrive,
             folder.item.number == source.item.number
                 || folder.folders.contains(where: { $0.number == source.item.number })
         {
-            throw .refused(.insideItself)
+            throw DriveRefusal.insideItself
         }
-        do throws(DriveError) {
+        do {
             _ = try await self.drives.find(
                 target, in: targetDrive, for: self.subject, deadline: deadline)
-            throw .refused(.nameTaken)
-        } catch { guard error == .refused(.noSuchItem) else { throw error } }
+            throw DriveRefusal.nameTaken
+        } catch DriveRefusal.noSuchItem {
+            // The name is free.
+        }
         try await self.authorize(deadline: deadline)
         if drive != targetDrive {
             self.drives.reads.noteCopy(of: source.item, in: drive, by: self.subject, on: self.loop)
@@ -108,10 +110,10 @@ package struct DriveJobs: Sendable {
 
     /// Starts a rewind in the background. Returns once the job is recorded.
     ///
-    /// - Throws: `.refused(.rewindInProgress)` if the user has a different rewind running.
+    /// - Throws: `DriveRefusal.rewindInProgress` if the user has a different rewind running.
     package func start(
         _ rewind: FolderRewind.Preview, in drive: BucketName
-    ) async throws(DriveError) -> DriveJob {
+    ) async throws -> DriveJob {
         let deadline = self.loop.now + Self.stepTimeout
         let item = rewind.folder.item
         let folder = DriveItem(item.number, in: drive)
@@ -119,7 +121,7 @@ package struct DriveJobs: Sendable {
             guard let running = job.rewind else { continue }
             // A client that repeats its request must get the first one's undo time.
             if job.source == folder, running.time == rewind.times.time { return job }
-            throw .refused(.rewindInProgress)
+            throw DriveRefusal.rewindInProgress
         }
         try await self.authorize(deadline: deadline)
         var job = DriveJob(
@@ -132,20 +134,18 @@ package struct DriveJobs: Sendable {
         return try await self.run(job, plan: rewind.plan)
     }
 
-    private func authorize(deadline: Instant) async throws(DriveError) {
-        do throws(AccessError) {
-            try await self.leased.objects.metadata.authorizeJob(deadline: deadline)
-        } catch { throw .access(error) }
+    private func authorize(deadline: Instant) async throws {
+        try await self.leased.objects.metadata.authorizeJob(deadline: deadline)
     }
 
     /// Returns the user's jobs as last recorded, and resumes those whose edge has stopped updating
     /// them.
-    package func jobs(deadline: Instant) async throws(DriveError) -> [DriveJob] {
+    package func jobs(deadline: Instant) async throws -> [DriveJob] {
         var jobs = try await self.drives.query(JobsQuery(of: self.subject.user), deadline: deadline)
         for place in jobs.indices where jobs[place].state == .running {
             let silence = self.drives.clusterTime - jobs[place].updated
             guard silence > ResumeJobsMessage.stallTimeout else { continue }
-            do throws(DriveError) {
+            do {
                 jobs[place] = try await self.run(jobs[place], isResumed: true)
             } catch {
                 // Another edge was faster, or the next call tries again.
@@ -163,7 +163,7 @@ package struct DriveJobs: Sendable {
         do throws(FormatError) { user = try ResumeJobsMessage(decoding: message).user } catch {
             return
         }
-        do throws(DriveError) {
+        do {
             let deadline = loop.now + Self.stepTimeout
             var subject = Subject(user)
             subject.teams = try await drives.query(UserQuery(user), deadline: deadline).teams
@@ -177,10 +177,10 @@ package struct DriveJobs: Sendable {
     /// Records the job, and runs it in the background.
     private func run(
         _ job: DriveJob, plan: RewindPlan? = nil, isResumed: Bool = false
-    ) async throws(DriveError) -> DriveJob {
+    ) async throws -> DriveJob {
         let record = JobRecord(job, self.drives, .always, isResumed: isResumed)
         guard try await record.write(deadline: self.loop.now + Self.stepTimeout) else {
-            throw .access(.unavailable("another edge has taken over the job"))
+            throw AccessError.unavailable("another edge has taken over the job")
         }
         let begun = record.job
         self.loop.spawn {
@@ -192,16 +192,16 @@ package struct DriveJobs: Sendable {
     }
 
     /// Returns the job's user with their current teams.
-    private func current() async throws(DriveError) -> Subject {
+    private func current() async throws -> Subject {
         try await self.live.current(deadline: self.loop.now + Self.stepTimeout)
     }
 
-    private func finish(_ record: JobRecord) async -> Result<ItemNumber, DriveError> {
+    private func finish(_ record: JobRecord) async -> Result<ItemNumber, any Error> {
         var progress = record.job
         (progress.items, progress.bytes) = (0, 0)
-        let result: Result<ItemNumber, DriveError>
+        let result: Result<ItemNumber, any Error>
         var isCopied = false
-        do throws(DriveError) {
+        do {
             let copy = try await self.copy(&progress, record)
             isCopied = true
             if progress.isMove { try await self.deleteSource(of: progress) }
@@ -209,7 +209,7 @@ package struct DriveJobs: Sendable {
             result = .success(copy)
         } catch {
             // After a cluster error, deleting the source may still have succeeded.
-            let mayBeDone = if case .access = error { isCopied } else { false }
+            let mayBeDone = isCopied && !(error is DriveRefusal)
             let rest =
                 mayBeDone
                 ? ". Everything was copied, but the originals may not have been removed"
@@ -222,28 +222,26 @@ package struct DriveJobs: Sendable {
         return result
     }
 
-    static func reason(_ error: DriveError) -> String {
-        switch error {
-        case .refused(.noSuchItem), .refused(.noSuchDrive), .refused(.forbidden):
+    static func reason(_ error: any Error) -> String {
+        switch error as? DriveRefusal {
+        case .noSuchItem, .noSuchDrive, .forbidden:
             "An item was deleted in the meantime, or you no longer have access to it"
-        case .refused(.quotaExceeded), .refused(.trashFull): "The drive is full"
-        case .refused(.changed): "The item changed while it was being copied"
-        case .refused(let refusal): refusal.description
-        case .access(let error): "The operation failed: \(error)"
+        case .quotaExceeded, .trashFull: "The drive is full"
+        case .changed: "The item changed while it was being copied"
+        case let refusal?: refusal.description
+        case nil: "The operation failed: \(error)"
         }
     }
 
     /// Finishes a move. A source that has changed since the copy began stays in place.
-    private func deleteSource(of job: DriveJob) async throws(DriveError) {
+    private func deleteSource(of job: DriveJob) async throws {
         try await self.drives.deleteMoved(
             job.source, unchangedSince: job.sourceChange, by: try await self.current(),
             stepTimeout: Self.stepTimeout)
     }
 
     /// Copies a file's old versions, if the job is a move.
-    private func moveVersions(
-        of file: Item, to copy: ItemNumber, _ job: DriveJob
-    ) async throws(DriveError) {
+    private func moveVersions(of file: Item, to copy: ItemNumber, _ job: DriveJob) async throws {
         guard job.isMove else { return }
         try await self.drives.copyVersions(
             of: DriveItem(file.number, in: job.source.drive),
@@ -257,7 +255,7 @@ package struct DriveJobs: Sendable {
         // copied atomically.
         guard job.items > 0 || record.job.items > 0 else { return "" }
         let left = ". A partial copy may remain at \(job.name) in the drive \(job.target.drive)"
-        do throws(DriveError) {
+        do {
             // If another edge has taken over the job, it needs the partial copy.
             guard try await record.write(deadline: self.loop.now + Self.stepTimeout) else {
                 return left
@@ -267,9 +265,7 @@ package struct DriveJobs: Sendable {
         } catch { return left }
     }
 
-    private func copy(
-        _ job: inout DriveJob, _ record: JobRecord
-    ) async throws(DriveError) -> ItemNumber {
+    private func copy(_ job: inout DriveJob, _ record: JobRecord) async throws -> ItemNumber {
         let place = ItemPath(from: job.target.number, [job.name])
         let source = try await self.drives.find(
             ItemPath(from: job.source.number), in: job.source.drive, for: try await self.current(),
@@ -296,14 +292,14 @@ package struct DriveJobs: Sendable {
 
     private func copy(
         _ entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: inout DriveJob
-    ) async throws(DriveError) {
+    ) async throws {
         let wanted = job
-        var failure: DriveError?
+        var failure: (any Error)?
         var copied: [Int] = []
-        func take(_ result: (Int, DriveError?)) {
+        func take(_ result: (Int, (any Error)?)) {
             if let error = result.1 { failure = failure ?? error } else { copied.append(result.0) }
         }
-        await withTaskGroup(of: (Int, DriveError?).self) { group in
+        await withTaskGroup(of: (Int, (any Error)?).self) { group in
             for (place, entry) in entries.enumerated() where failure == nil {
                 if place >= Self.maxConcurrency, let result = await group.next() { take(result) }
                 group.addTask { (place, await self.copy(entry, into: folder, wanted)) }
@@ -317,10 +313,10 @@ package struct DriveJobs: Sendable {
 
     private func copy(
         _ entry: DriveWalk.Entry, into folder: ItemNumber, _ job: DriveJob
-    ) async -> DriveError? {
+    ) async -> (any Error)? {
         let names = entry.path.splitBytes(separator: "/").compactMap { ItemName(String($0)) }
         let place = ItemPath(from: folder, names)
-        do throws(DriveError) {
+        do {
             if entry.item.isFolder {
                 _ = try await self.createFolder(job, like: entry.item, at: place)
             } else {
@@ -333,7 +329,7 @@ package struct DriveJobs: Sendable {
 
     private func createFolder(
         _ job: DriveJob, like source: Item, at place: ItemPath, mayExist: Bool = true
-    ) async throws(DriveError) -> ItemNumber {
+    ) async throws -> ItemNumber {
         var copy = DriveAccess.Copy(
             ItemPath(from: source.number), in: job.source.drive, to: place, in: job.target.drive,
             by: try await self.current())
@@ -345,25 +341,24 @@ package struct DriveJobs: Sendable {
     /// Copies a file, unless a previous edge already has.
     private func copy(
         _ job: DriveJob, _ item: Item, to place: ItemPath
-    ) async throws(DriveError) -> ItemNumber {
+    ) async throws -> ItemNumber {
         var copy = DriveAccess.Copy(
             ItemPath(from: item.number), in: job.source.drive, to: place, in: job.target.drive,
             by: try await self.current())
         copy.createsParents = true
         copy.isPart = true
         copy.isMove = job.isMove
-        do throws(DriveError) {
+        do {
             return try await self.drives.copy(
                 copy, on: self.loop, stepTimeout: Self.stepTimeout
             ).item.number
-        } catch {
-            guard error == .refused(.changed) else { throw error }
+        } catch DriveRefusal.changed {
             let present = try await self.drives.find(
                 place, in: job.target.drive, for: try await self.current(),
                 deadline: self.loop.now + Self.stepTimeout
             ).item
             guard let file = present.file, let wanted = item.file, file.hasBytes(of: wanted)
-            else { throw .refused(.nameTaken) }
+            else { throw DriveRefusal.nameTaken }
             return present.number
         }
     }

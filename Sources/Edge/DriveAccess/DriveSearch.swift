@@ -42,7 +42,7 @@ package struct DriveSearch: Sendable {
     }
 
     /// Searches below one folder.
-    package func page(below folder: DriveItem, deadline: Instant) async throws(DriveError) -> Page {
+    package func page(below folder: DriveItem, deadline: Instant) async throws -> Page {
         var page = Page()
         let query = self.query(below: [folder.number], in: folder.drive)
         page.add(try await self.answer(query, deadline), of: folder.drive, limit: self.limit)
@@ -68,14 +68,14 @@ package struct DriveSearch: Sendable {
             let batch = Array(rest.prefix(Self.drivesAtOnce))
             rest = rest.dropFirst(batch.count)
             let answers = await DriveAccess.concurrently(batch) {
-                (query) async throws(DriveError) in
+                query in
                 try await self.answer(query, deadline)
             }
             for (query, answer) in zip(batch, answers) {
                 switch answer {
                 case .success(let found): page.add(found, of: query.drive, limit: self.limit)
-                case .failure(.refused): continue
-                case .failure(.access): page.unavailable.insert(query.drive)
+                case .failure(is DriveRefusal): continue
+                case .failure: page.unavailable.insert(query.drive)
                 }
             }
         }
@@ -88,7 +88,7 @@ package struct DriveSearch: Sendable {
         let deadline = self.groupDeadline(deadline)
         let recipients = [self.subject.user] + self.subject.teams.map(\.team)
         let answers = await DriveAccess.concurrently(recipients) {
-            (recipient) async throws(DriveError) -> [DriveItem] in
+            (recipient) async throws -> [DriveItem] in
             var subject = Subject(self.subject.user)
             subject.teams = self.subject.teams.filter { $0.team == recipient }
             let drives = try await self.drives.teamDrives(of: subject, deadline: deadline)
@@ -114,9 +114,7 @@ package struct DriveSearch: Sendable {
     }
 
     /// Repeats a query while the drive's index is being built.
-    private func answer(
-        _ query: SearchQuery, _ deadline: Instant
-    ) async throws(DriveError) -> SearchPage {
+    private func answer(_ query: SearchQuery, _ deadline: Instant) async throws -> SearchPage {
         let end = self.drives.environment.now + self.indexingTimeout
         var page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))
         for _ in 0..<Self.maxIndexingSteps {

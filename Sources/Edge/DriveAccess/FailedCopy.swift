@@ -40,7 +40,7 @@ struct FailedCopy {
         self.loop = loop
     }
 
-    func remove() async throws(DriveError) -> Outcome {
+    func remove() async throws -> Outcome {
         let (source, target) = (self.job.source, self.job.target)
         let left = Outcome.left(self.job.name, in: target.drive)
         // If the source is gone, the copy may be all that is left.
@@ -62,7 +62,7 @@ struct FailedCopy {
     // MARK: Comparing
 
     /// Returns whether the source contains everything that is in the copy.
-    private func isCovered(_ copy: Item, by original: Item) async throws(DriveError) -> Bool {
+    private func isCovered(_ copy: Item, by original: Item) async throws -> Bool {
         var rest = [(copy, original)]
         while let (copy, original) = rest.popLast() {
             guard copy.isFolder, original.isFolder else {
@@ -87,34 +87,33 @@ struct FailedCopy {
 
     private func children(
         of folder: Item, in drive: BucketName
-    ) async throws(DriveError) -> DriveHandle<DriveError>.Children {
+    ) async throws -> DriveHandle.Children {
         try await self.drive(drive).children(of: folder.number, pageSize: CatalogLimits.listPage)
     }
 
     // MARK: Permissions
 
-    private func drive(_ name: BucketName) async throws(DriveError) -> DriveHandle<DriveError> {
+    private func drive(_ name: BucketName) async throws -> DriveHandle {
         let owner = try await self.owner(of: name)
         return self.drives.drive(name, for: owner, deadline: self.loop.now + Self.stepTimeout)
     }
 
     /// Returns an item unless it is missing or in the trash, even if the user can no longer see it.
-    private func item(_ path: ItemPath, in drive: BucketName) async throws(DriveError) -> Item? {
-        do throws(DriveError) {
+    private func item(_ path: ItemPath, in drive: BucketName) async throws -> Item? {
+        do {
             let place = try await self.drives.find(
                 path, in: drive, for: try await self.owner(of: drive),
                 deadline: self.loop.now + Self.stepTimeout
             ).place
             return place.isPresent ? place.item : nil
-        } catch {
-            guard case .refused = error else { throw error }
+        } catch is DriveRefusal {
             return nil
         }
     }
 
     /// Returns the user with the permissions of the drive's owner, since they may have lost their
     /// own. Use it only to clean up what the job created.
-    private func owner(of drive: BucketName) async throws(DriveError) -> Subject {
+    private func owner(of drive: BucketName) async throws -> Subject {
         let owner = try await self.drives.open(drive, deadline: self.loop.now + Self.stepTimeout)
             .bucket.owner
         var subject = Subject(self.subject.user)

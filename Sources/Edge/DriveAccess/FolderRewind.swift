@@ -5,7 +5,7 @@ import Primitives
 
 /// Plans the rewind of one folder, and carries it out. `DriveJobs` runs it in the background.
 ///
-/// Methods throw `DriveError.refused` unless the user may edit the folder.
+/// Methods throw a `DriveRefusal` unless the user may edit the folder.
 package struct FolderRewind: Sendable {
     private static let stepTimeout: Duration = .seconds(30)
     /// The number of steps that run concurrently, which the group commits together.
@@ -39,22 +39,22 @@ package struct FolderRewind: Sendable {
     /// Plans a rewind.
     ///
     /// - Parameter onPage: Called between pages, so that a job can show that it is alive.
-    /// - Throws: `.refused(.outsideHistory)` or `.refused(.tooManyChanges)`.
+    /// - Throws: `DriveRefusal.outsideHistory` or `DriveRefusal.tooManyChanges`.
     package func preview(
-        to time: Timestamp, onPage: () async throws(DriveError) -> Void = {}
-    ) async throws(DriveError) -> Preview {
+        to time: Timestamp, onPage: () async throws -> Void = {}
+    ) async throws -> Preview {
         let now = self.drives.clusterTime
         var history = RewindHistory(of: self.folder.number, at: time, now: now + .seconds(60))
         let last = try await self.read(since: max(time, self.oldestTime)) {
-            (page) async throws(DriveError) in
+            page in
             // A time in the future is valid if a wrong clock has dated a change after it.
             guard max(page.earliest, self.oldestTime) <= time,
                 time <= now || page.firstUndone != .max, !page.isTooEarly
             else {
-                throw .refused(.outsideHistory)
+                throw DriveRefusal.outsideHistory
             }
             history.add(page)
-            guard history.count <= RewindPlan.maxItems else { throw .refused(.tooManyChanges) }
+            guard history.count <= RewindPlan.maxItems else { throw DriveRefusal.tooManyChanges }
             try await onPage()
         }
         let plan = await self.drives.environment.blocking(.compute) { [history] in
@@ -68,9 +68,7 @@ package struct FolderRewind: Sendable {
 
     /// Returns the earliest time to which the folder can be rewound, and its changes since then,
     /// oldest first.
-    package func activity() async throws(DriveError) -> (
-        earliest: Timestamp, bursts: [RewindActivity.Burst]
-    ) {
+    package func activity() async throws -> (earliest: Timestamp, bursts: [RewindActivity.Burst]) {
         let oldest = self.oldestTime
         var activity = RewindActivity()
         let last = try await self.read(since: oldest, listsOverwrites: true) { page in
@@ -82,8 +80,8 @@ package struct FolderRewind: Sendable {
     /// Passes each page of the folder's history to `take`, and returns the last one.
     private func read(
         since time: Timestamp, listsOverwrites: Bool = false,
-        take: (HistoryPage) async throws(DriveError) -> Void
-    ) async throws(DriveError) -> HistoryPage {
+        take: (HistoryPage) async throws -> Void
+    ) async throws -> HistoryPage {
         var start: [HistoryPosition] = []
         while true {
             var query = HistoryQuery(
@@ -91,7 +89,7 @@ package struct FolderRewind: Sendable {
                 for: try await self.user.current(deadline: self.deadline), start: start)
             query.listsOverwrites = listsOverwrites
             let page = try await self.drives.query(query, deadline: self.deadline)
-            guard page.folder.role >= .editor else { throw .refused(.forbidden) }
+            guard page.folder.role >= .editor else { throw DriveRefusal.forbidden }
             try await take(page)
             if page.next.isEmpty { return page }
             start = page.next
@@ -106,10 +104,10 @@ package struct FolderRewind: Sendable {
     func run(_ plan: RewindPlan?, to time: Timestamp, _ record: JobRecord) async -> DriveJob {
         var job = record.job
         var refusals: [DriveRefusal: Int] = [:]
-        do throws(DriveError) {
+        do {
             let plan =
                 if let plan { plan } else {
-                    try await self.preview(to: time) { [job] () async throws(DriveError) in
+                    try await self.preview(to: time) { [job] in
                         try await record.report(job)
                     }.plan
                 }
@@ -123,18 +121,18 @@ package struct FolderRewind: Sendable {
                     try await self.extendAllowance(by: subject)
                 }
                 let results = await DriveAccess.concurrently(Array(batch)) {
-                    [haveMovesFailed] (step) async throws(DriveError) in
+                    [haveMovesFailed] step in
                     // The folder may still contain something that belongs elsewhere.
                     if haveMovesFailed, case .remove(_, _, needsMoves: true) = step {
-                        throw .refused(.changed)
+                        throw DriveRefusal.changed
                     }
                     try await self.take(step, by: subject)
                 }
                 for (step, result) in zip(batch, results) {
                     switch result {
                     case .success: job.items = min(job.items + 1, job.totalItems)
-                    case .failure(.access(let error)): throw .access(error)
-                    case .failure(.refused(let refusal)):
+                    case .failure(let error):
+                        guard let refusal = error as? DriveRefusal else { throw error }
                         refusals[refusal, default: 0] += 1
                         if case .move = step { haveMovesFailed = true }
                     }
@@ -151,7 +149,7 @@ package struct FolderRewind: Sendable {
         return job
     }
 
-    private func extendAllowance(by subject: Subject) async throws(DriveError) {
+    private func extendAllowance(by subject: Subject) async throws {
         let path = ItemPath(from: self.folder.number)
         _ = try await self.drives.change(
             ExtendAllowance(for: path, in: self.folder.drive, by: subject), deadline: self.deadline)
@@ -163,7 +161,7 @@ package struct FolderRewind: Sendable {
         }
     }
 
-    private func take(_ step: RewindPlan.Step, by subject: Subject) async throws(DriveError) {
+    private func take(_ step: RewindPlan.Step, by subject: Subject) async throws {
         let drive = self.drives.drive(self.folder.drive, for: subject, deadline: self.deadline)
         switch step {
         case .move(let item, let target, let precondition):

@@ -43,7 +43,7 @@ final class JobRecord: Sendable {
     var job: DriveJob { self.state.withLock { $0.job } }
 
     /// Writes the record. Returns `false` if another edge has taken over the job.
-    func write(deadline: Instant) async throws(DriveError) -> Bool {
+    func write(deadline: Instant) async throws -> Bool {
         let (job, isPersisted) = self.state.withLock { ($0.job, $0.isPersisted) }
         guard isPersisted else { return true }
         let record = RecordJob(job, known: job.updated)
@@ -56,7 +56,7 @@ final class JobRecord: Sendable {
             return true
         case .jobTakenOver: return false
         case .limitReached:
-            guard self.policy == .whenLong else { throw .refused(.limitReached) }
+            guard self.policy == .whenLong else { throw DriveRefusal.limitReached }
             // The job continues without a record, and tries again later.
             let now = self.drives.environment.now
             self.state.withLock { ($0.isPersisted, $0.written) = (false, now) }
@@ -66,14 +66,14 @@ final class JobRecord: Sendable {
 
     /// Records the job's progress if `period` has passed since the last write.
     ///
-    /// - Throws: `.access(.unavailable)` if another edge has taken over the job.
-    func report(_ progress: DriveJob) async throws(DriveError) {
+    /// - Throws: `AccessError.unavailable` if another edge has taken over the job.
+    func report(_ progress: DriveJob) async throws {
         let now = self.drives.environment.now
         guard now - self.state.withLock({ $0.written }) >= Self.period else { return }
         self.take(progress)
         if self.policy == .whenLong { self.state.withLock { $0.isPersisted = true } }
         guard try await self.write(deadline: now + Self.timeout) else {
-            throw .access(.unavailable("another edge has taken over the job"))
+            throw AccessError.unavailable("another edge has taken over the job")
         }
     }
 
@@ -86,7 +86,7 @@ final class JobRecord: Sendable {
     func end(_ progress: DriveJob, on loop: any EventLoop) async {
         self.take(progress)
         for _ in 0..<Self.maxAttempts {
-            do throws(DriveError) {
+            do {
                 _ = try await self.write(deadline: loop.now + Self.timeout)
                 return
             } catch {

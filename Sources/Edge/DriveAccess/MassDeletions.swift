@@ -83,7 +83,7 @@ extension DriveAccess {
     /// detection adds no cost to deleting.
     package func massDeletions(
         in drive: BucketName, for subject: some SubjectConvertible, deadline: Instant
-    ) async throws(DriveError) -> [MassDeletion] {
+    ) async throws -> [MassDeletion] {
         let use = try await self.query(DriveQuery(drive, for: subject), deadline: deadline)
         let trash = try await self.trash(
             of: drive, for: subject, since: self.environment.wallClock + Self.lookBack,
@@ -100,7 +100,7 @@ extension DriveAccess {
     private func trash(
         of drive: BucketName, for subject: some SubjectConvertible, since: Timestamp,
         deadline: Instant
-    ) async throws(DriveError) -> [LocatedItem] {
+    ) async throws -> [LocatedItem] {
         var (found, after) = ([LocatedItem](), TrashPosition?.none)
         while found.count < Self.maxEntries {
             let page = try await self.query(
@@ -120,7 +120,7 @@ extension DriveAccess {
     package func restoreAll(
         in drive: BucketName, since: Timestamp, until: Timestamp, by subject: Subject,
         stepTimeout: Duration
-    ) async throws(DriveError) -> (restored: Int, failed: Int, isTruncated: Bool) {
+    ) async throws -> (restored: Int, failed: Int, isTruncated: Bool) {
         let trash = try await self.trash(
             of: drive, for: subject, since: since, deadline: self.environment.now + stepTimeout
         )

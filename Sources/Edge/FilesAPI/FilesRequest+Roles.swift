@@ -6,32 +6,24 @@ import HTTPSyntax
 /// Operations whose 403 responses name the role that the user lacks.
 extension FilesRequest {
     /// Returns a handle on a drive, for the request's user.
-    ///
-    /// - Parameters:
-    ///   - role: The role that the operation requires, or `nil` to keep the generic message.
-    ///   - files: The items on which the role is required.
-    func drive(
-        _ name: BucketName, requiring role: DriveRole? = nil, on files: FileReference...
-    ) throws -> DriveHandle<Refusal> {
-        DriveHandle(name, of: self.drives, for: try self.subject, deadline: self.deadline) {
-            guard let role else { return Refusal(of: $0) }
-            return await self.refusal($0, as: role, on: files)
-        }
+    func drive(_ name: BucketName) throws -> DriveHandle {
+        self.drives.drive(name, for: try self.subject, deadline: self.deadline)
     }
 
     /// Runs a call that requires a role on some items, which need not exist.
+    @discardableResult
     func perform<Value>(
         as role: DriveRole, on files: FileReference..., call: () async throws -> Value
     ) async throws -> Value {
-        do { return try await call() } catch let error as DriveError {
+        do { return try await call() } catch {
             throw await self.refusal(error, as: role, on: files)
         }
     }
 
     func refusal(
-        _ error: DriveError, as role: DriveRole, on files: [FileReference]
+        _ error: any Error, as role: DriveRole, on files: [FileReference]
     ) async -> Refusal {
-        guard error == .refused(.forbidden) else { return Refusal(of: error) }
+        guard error as? DriveRefusal == .forbidden else { return Refusal(of: error) }
         var lower: DriveRole?
         for file in files where lower == nil {
             lower = await self.role(on: file).flatMap { $0 < role ? $0 : nil }
@@ -46,12 +38,12 @@ extension FilesRequest {
         do { subject = try self.subject } catch { return nil }
         var path = file.path
         while true {
-            do throws(DriveError) {
+            do {
                 return try await self.drives.find(
                     path, in: file.drive, for: subject, deadline: self.deadline
                 ).role
             } catch {
-                guard case .refused = error, !path.names.isEmpty else { return nil }
+                guard error is DriveRefusal, !path.names.isEmpty else { return nil }
                 path = ItemPath(from: path.start, path.names.dropLast())
             }
         }

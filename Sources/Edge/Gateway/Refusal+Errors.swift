@@ -14,7 +14,7 @@ extension AccessError: RefusalConvertible { package var refusal: Refusal { Refus
 extension AccountError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension BodyError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension ClusterError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
-extension DriveError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+extension DriveRefusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension SigV4Refusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 
 extension Refusal {
@@ -23,13 +23,6 @@ extension Refusal {
         self =
             error as? Refusal ?? (error as? any RefusalConvertible)?.refusal
             ?? Refusal(.internalError, cause: "\(error)")
-    }
-
-    package init(of error: DriveError) {
-        switch error {
-        case .refused(let reason): self.init(of: reason)
-        case .access(let error): self.init(of: error)
-        }
     }
 
     package init(of reason: DriveRefusal) {
@@ -86,7 +79,6 @@ extension Refusal {
             case .badPassword: make(.badRequest, "invalid", field: "password")
             case .invitationExpired: make(.gone, "invitation-expired")
             case .masterKeyRotating: Refusal(.unavailable, error.description)
-            case .cluster(let error): Refusal(of: error)
             }
     }
 

@@ -31,7 +31,7 @@ package struct DAVProblem: RefusalConvertible, Equatable {
     package init(of error: any Error) {
         switch error {
         case let problem as DAVProblem: self = problem
-        case DriveError.refused(let reason): self.init(reason)
+        case let reason as DriveRefusal: self.init(reason)
         default: self.init(Refusal(of: error))
         }
     }

@@ -110,21 +110,18 @@ package struct DAVRequest {
     package func find(
         _ path: ItemPath, in drive: BucketName, withBytes: Bool = false
     ) async throws -> FoundItem? {
-        do throws {
+        do {
             let found = try await self.drives.find(
                 path, in: drive, for: self.subject, withBytes: withBytes, deadline: self.deadline)
             return found.place.isPresent ? found : nil
-        } catch DriveError.refused(.noSuchItem), DriveError.refused(.noSuchDrive) {
+        } catch DriveRefusal.noSuchItem, DriveRefusal.noSuchDrive {
             return nil
         }
     }
 
     /// Returns a handle on a drive, for the request's user.
-    package func drive(_ name: BucketName) -> DriveHandle<DAVProblem> {
-        DriveHandle(
-            name, of: self.drives, for: self.subject,
-            deadline: self.deadline
-        ) { DAVProblem(of: $0) }
+    package func drive(_ name: BucketName) -> DriveHandle {
+        self.drives.drive(name, for: self.subject, deadline: self.deadline)
     }
 
     // MARK: Headers and body

@@ -76,7 +76,7 @@ extension WebUI {
         _ link: DriveLink, _ deadline: Instant
     ) async -> Refusal? {
         let ticket = DownloadTicket(number, content: StableHash.of(Array(download.etag.utf8)))
-        do throws(DriveError) {
+        do {
             let isAllowed = try await self.drives.count(
                 step, of: ticket, sizeBytes: download.sizeBytes, by: link, deadline: deadline)
             return isAllowed ? nil : Self.downloadLimitReached

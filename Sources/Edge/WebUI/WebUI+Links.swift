@@ -52,7 +52,7 @@ extension WebUI {
     func hidingRefusals<Value>(
         as refusal: Refusal = Self.linkNotFound, _ work: () async throws -> Value
     ) async throws -> Value {
-        do { return try await work() } catch DriveError.refused { throw refusal }
+        do { return try await work() } catch is DriveRefusal { throw refusal }
     }
 
     private func open(

@@ -54,7 +54,7 @@ extension WebUI {
             if opened.link.terms.role == .uploader {
                 upload.details.sender = Self.sender(named: files.fields["sender"])
             }
-            do throws(DriveError) {
+            do {
                 _ = try await self.drives.store(
                     files, upload, on: exchange.loop, deadline: exchange.deadline)
             } catch { throw files.refusal ?? Self.refusalForVisitor(error) }
@@ -120,7 +120,7 @@ extension WebUI {
         plan.fingerprint = fingerprint
         plan.details.sender = Self.sender(named: document?["sender"]?.text)
         let upload: FileUpload
-        do throws(DriveError) {
+        do {
             upload = try await FileUploads(self.drives).open(
                 plan, to: path, in: opened.link.item.drive, by: opened.subject,
                 createsParents: false, deadline: exchange.deadline)
@@ -157,7 +157,7 @@ extension WebUI {
         }
         let body = ExchangeBody(exchange, limitBytes: size)
         let stored: (etag: ObjectETag, file: LocatedItem?)?
-        do throws(DriveError) {
+        do {
             stored = try await uploads.store(
                 number, of: upload, name, body, stated: DeclaredBody(), by: opened.subject,
                 on: exchange.loop, deadline: exchange.deadline)
@@ -190,25 +190,25 @@ extension WebUI {
     }
 
     /// Converts an upload's error without revealing the state of the drive or its trash.
-    private static func refusalForVisitor(_ error: DriveError) -> Refusal {
+    private static func refusalForVisitor(_ error: any Error) -> Refusal {
         let noSpace = Refusal(
             .quotaExceeded, "There's no space for this file. Contact the link's sender")
-        switch error {
-        case .access(let error):
+        switch error as? DriveRefusal {
+        case nil:
             let refusal = Refusal(of: error)
             if refusal.status == noSpace.status { return noSpace }
             return refusal.status == .notFound ? Self.linkNotFound : refusal
-        case .refused(.forbidden): return Refusal(.forbidden)
-        case .refused(.quotaExceeded), .refused(.trashFull): return noSpace
-        case .refused(.noSuchUpload): return Self.noSuchUpload
-        case .refused(.limitReached):
+        case .forbidden: return Refusal(.forbidden)
+        case .quotaExceeded, .trashFull: return noSpace
+        case .noSuchUpload: return Self.noSuchUpload
+        case .limitReached:
             return Refusal(
                 .conflict, code: "limit-reached",
                 "Too many uploads are unfinished. Send the file in a form")
-        case .refused(.locked):
+        case .locked:
             return Refusal(
                 .locked, code: "locked", "The file or its folder is locked. Try again later")
-        case .refused: return Self.linkNotFound
+        case .some: return Self.linkNotFound
         }
     }
 }

@@ -14,22 +14,20 @@ extension ClusterOperator {
 
     /// Runs `work` with access to the accounts and a deadline.
     ///
-    /// - Throws: `OperatorError.refused` with the message of any `AccountError` other than an
-    ///   unavailable cluster.
+    /// - Throws: `OperatorError.refused` with the message of any `AccountError`.
     package func withAccounts<Value>(
-        _ work: (Accounts, Instant) async throws(AccountError) -> Value
+        _ work: (Accounts, Instant) async throws -> Value
     ) async throws(OperatorError) -> Value {
         try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
         }
-        do throws(AccountError) {
+        do {
             return try await work(
                 Accounts(
                     environment: self.environment, cluster: self.cluster,
                     passwords: PasswordHashing(self.environment)), self.deadline)
         } catch {
-            if case .cluster(let failure) = error { throw .cluster("\(failure)") }
-            throw .refused("\(error)")
+            throw error is ClusterError ? .cluster("\(error)") : .refused("\(error)")
         }
     }
 }

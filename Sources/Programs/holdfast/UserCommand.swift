@@ -73,7 +73,7 @@ enum UserCommand {
         user.changes = try Self.profile(call.options)
         let password = try await Self.password(call)
         user.password = password
-        _ = try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+        _ = try await call.cluster().withAccounts { accounts, deadline in
             try await accounts.create(user, by: .clusterOperator, deadline: deadline)
         }
         if !call.options.isGiven("password-file") { OutputLine.write(password) }
@@ -93,14 +93,14 @@ enum UserCommand {
         let name = try Self.name(call.operands[0])
         var changes = UserChanges()
         edit(&changes)
-        _ = try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+        _ = try await call.cluster().withAccounts { accounts, deadline in
             try await accounts.change(name, changes, by: .clusterOperator, deadline: deadline)
         }
     }
 
     private static func reset(_ call: Invocation) async throws {
         let (name, password) = (try Self.name(call.operands[0]), try await Self.password(call))
-        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+        try await call.cluster().withAccounts { accounts, deadline in
             try await accounts.setPassword(
                 password, of: name, by: .clusterOperator, deadline: deadline)
         }
@@ -110,7 +110,7 @@ enum UserCommand {
     private static func invite(_ call: Invocation) async throws {
         let (name, cluster) = (try Self.name(call.operands[0]), try await call.cluster())
         let edge = try await cluster.edgeURL() ?? ""
-        let secret = try await cluster.withAccounts { accounts, deadline throws(AccountError) in
+        let secret = try await cluster.withAccounts { accounts, deadline in
             try await accounts.invite(name, by: .clusterOperator, deadline: deadline)
         }
         OutputLine.write("\(edge)/ui/#/invitation/\(name)/\(secret.text)")
@@ -118,21 +118,21 @@ enum UserCommand {
 
     private static func resetTwoFactor(_ call: Invocation) async throws {
         let name = try Self.name(call.operands[0])
-        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+        try await call.cluster().withAccounts { accounts, deadline in
             try await accounts.removeTwoFactor(of: name, by: .clusterOperator, deadline: deadline)
         }
     }
 
     private static func setQuota(_ call: Invocation) async throws {
         let (name, bytes) = (try Self.name(call.operands[0]), try Self.quota(call.options))
-        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+        try await call.cluster().withAccounts { accounts, deadline in
             try await accounts.setQuota(bytes, of: name, by: .clusterOperator, deadline: deadline)
         }
     }
 
     private static func remove(_ call: Invocation) async throws {
         let (name, heir) = (try Self.name(call.operands[0]), try Self.heir(call).map(Self.name))
-        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+        try await call.cluster().withAccounts { accounts, deadline in
             try await accounts.remove(name, heir: heir, by: .clusterOperator, deadline: deadline)
         }
     }
@@ -141,7 +141,7 @@ enum UserCommand {
         let change = ChangeAccountPolicy(
             hasDirectory: try call.settings.isOn("directory"),
             requiresTwoFactor: try call.settings.isOn("require-two-factor"))
-        try await call.cluster().withAccounts { accounts, deadline throws(AccountError) in
+        try await call.cluster().withAccounts { accounts, deadline in
             if change.hasDirectory != nil || change.requiresTwoFactor != nil {
                 try await accounts.changePolicy(change, by: .clusterOperator, deadline: deadline)
             }
@@ -241,7 +241,7 @@ enum UserCommand {
 
     private static func list(_ call: Invocation) async throws {
         let users = try await call.cluster().withAccounts {
-            accounts, deadline throws(AccountError) in
+            accounts, deadline in
             try await accounts.users(deadline: deadline)
         }
         let header = ["NAME", "USED", "LAST SIGN-IN", "FLAGS", "DISPLAY NAME", "EMAIL"]

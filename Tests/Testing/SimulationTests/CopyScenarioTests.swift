@@ -79,19 +79,19 @@ private struct CopyFixture: Sendable {
                 ItemPath(self.plans.names + [name]), bytes(10_000, UInt64(count)), in: ada, by: ada)
         }
         let share = SetGrant(.manager, to: bob, on: ItemPath([]), in: ada.drive, by: ada)
-        _ = try await self.withDrives { (drives, _, deadline) throws(DriveError) in
+        _ = try await self.withDrives { drives, _, deadline in
             try await drives.change(share, deadline: deadline)
         }
     }
 
     private func withDrives<Value: Sendable>(
         _ work:
-            @escaping @Sendable (DriveAccess, any EventLoop, Instant) async throws(DriveError) ->
+            @escaping @Sendable (DriveAccess, any EventLoop, Instant) async throws ->
             Value
     ) async throws -> Value {
         try await self.testbed.retry {
             await $0.withAccess(on: self.testbed[1]) { access, loop, deadline throws(AccessError) in
-                do throws(DriveError) {
+                do {
                     return try await work(DriveAccess(access), loop, deadline)
                 } catch { throw .unavailable("\(error)") }
             }
@@ -104,7 +104,7 @@ private struct CopyFixture: Sendable {
         var upload = DriveAccess.Upload(to: path, in: owner.drive, by: user)
         upload.createsParents = true
         let wanted = upload
-        _ = try await self.withDrives { (drives, loop, deadline) throws(DriveError) in
+        _ = try await self.withDrives { drives, loop, deadline in
             try await drives.store(BytesSource(body), wanted, on: loop, deadline: deadline)
         }
     }
@@ -113,15 +113,15 @@ private struct CopyFixture: Sendable {
     func transfer(isMove: Bool) async throws -> DriveRefusal? {
         let copy = DriveAccess.Copy(
             self.plans, in: self.ada.drive, to: self.plans, in: self.bob.drive, by: self.bob)
-        return try await self.withDrives { (drives, loop, _) throws(DriveError) -> DriveRefusal? in
-            do throws(DriveError) {
+        return try await self.withDrives { (drives, loop, _) throws -> DriveRefusal? in
+            do {
                 _ =
                     isMove
                     ? try await drives.move(copy, on: loop, stepTimeout: .seconds(30))
                     : try await drives.copy(copy, on: loop, stepTimeout: .seconds(30))
                 return nil
             } catch {
-                guard case .refused(let refusal) = error else { throw error }
+                guard let refusal = error as? DriveRefusal else { throw error }
                 return refusal
             }
         }
@@ -138,7 +138,7 @@ private struct CopyFixture: Sendable {
     }
 
     func children(of folder: ItemPath, in owner: UserName) async throws -> [String] {
-        try await self.withDrives { (drives, _, deadline) throws(DriveError) in
+        try await self.withDrives { drives, _, deadline in
             try await drives.query(
                 ChildrenQuery(of: folder, in: owner.drive, for: owner), deadline: deadline
             ).children.map(\.name.description)
@@ -146,14 +146,14 @@ private struct CopyFixture: Sendable {
     }
 
     func use(of user: UserName) async throws -> DriveUsage {
-        try await self.withDrives { (drives, _, deadline) throws(DriveError) in
+        try await self.withDrives { drives, _, deadline in
             try await drives.query(DriveQuery(user.drive, for: user), deadline: deadline)
         }
     }
 
     /// Returns the items in Bob's trash.
     func trash() async throws -> [Item] {
-        try await self.withDrives { (drives, _, deadline) throws(DriveError) in
+        try await self.withDrives { drives, _, deadline in
             try await drives.query(
                 TrashQuery(of: self.bob.drive, for: self.bob), deadline: deadline
             ).items.map(\.item)

@@ -72,7 +72,7 @@ final class DriveFixture {
             let found: ItemNumber = try await self.testbed.retry {
                 guard let machine = self.testbed.cluster.running.last else { return nil }
                 return await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
-                    do throws(DriveError) {
+                    do {
                         return try await DriveAccess(access).find(
                             path, in: user.drive, for: user, deadline: deadline
                         ).item.number
@@ -91,7 +91,7 @@ final class DriveFixture {
         return await self.testbed.client.withAccess(on: machine) {
             access, loop, deadline throws(AccessError) in
             let drives = DriveAccess(access)
-            do throws(DriveError) {
+            do {
                 switch operation {
                 case .put(let path, let size, let createsParents):
                     var upload = DriveAccess.Upload(to: path, in: user.drive, by: user)
@@ -122,10 +122,8 @@ final class DriveFixture {
                 }
                 return nil
             } catch {
-                switch error {
-                case .refused(let refusal): return refusal
-                case .access(let error): throw error
-                }
+                if let refusal = error as? DriveRefusal { return refusal }
+                throw error as? AccessError ?? .broken("\(error)")
             }
         }
     }
@@ -147,7 +145,7 @@ final class DriveFixture {
         var machine = try self.machine(&random)
         let upload = try await self.testbed.retry {
             await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
-                do throws(DriveError) {
+                do {
                     return try await FileUploads(DriveAccess(access)).open(
                         wanted, to: path, in: user.drive, by: Subject(user),
                         createsParents: false, deadline: deadline)
@@ -164,7 +162,7 @@ final class DriveFixture {
                 machine = try self.machine(&random)
                 let result = await self.testbed.client.withAccess(on: machine) {
                     access, loop, deadline throws(AccessError) in
-                    do throws(DriveError) {
+                    do {
                         let uploads = FileUploads(DriveAccess(access))
                         let upload = try await uploads.upload(
                             name, of: Subject(user), deadline: deadline)
@@ -174,7 +172,7 @@ final class DriveFixture {
                         return true
                     } catch {
                         // The last chunk completed the upload, but its reply was lost.
-                        if error == .refused(.noSuchUpload) { return true }
+                        if error as? DriveRefusal == .noSuchUpload { return true }
                         throw .unavailable("\(error)")
                     }
                 }
@@ -241,7 +239,7 @@ final class DriveFixture {
         // The command is idempotent, so retry it until it succeeds.
         try await self.testbed.retry {
             await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
-                do throws(DriveError) {
+                do {
                     _ = try await DriveAccess(access).change(
                         SetGrant(
                             role, to: guest, on: ItemPath(from: item), in: user.drive, by: user),
@@ -260,12 +258,14 @@ final class DriveFixture {
                 self.model.numbers.filter(self.model.isPresent).randomElement(using: &random))
             let isFound = try await self.testbed.retry {
                 await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
-                    do throws(DriveError) {
+                    do {
                         _ = try await DriveAccess(access).find(
                             ItemPath(from: item), in: user.drive, for: guest, deadline: deadline)
                         return true
                     } catch {
-                        guard error == .refused(.noSuchItem) else { throw .unavailable("\(error)") }
+                        guard error as? DriveRefusal == .noSuchItem else {
+                            throw .unavailable("\(error)")
+                        }
                         return false
                     }
                 }
@@ -309,7 +309,7 @@ final class DriveFixture {
         return try await self.testbed.retry {
             await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
                 let drives = DriveAccess(access)
-                do throws(DriveError) {
+                do {
                     var sizes: [String: UInt64] = [:]
                     var rest = [(ItemNumber.root, "")]
                     while let (folder, path) = rest.popLast() {
@@ -349,10 +349,10 @@ final class DriveFixture {
         let machine = try #require(self.testbed.cluster.running.first)
         return try await self.testbed.retry {
             await $0.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
-                do throws(DriveError) {
+                do {
                     let found = try await DriveAccess(access).find(
                         path, in: user.drive, for: user, withBytes: true, deadline: deadline)
-                    guard let object = found.object else { throw .refused(.wrongKind) }
+                    guard let object = found.object else { throw DriveRefusal.wrongKind }
                     return try await Self.body(of: object, access, user, loop, deadline)
                 } catch { throw .unavailable("\(error)") }
             }
@@ -362,13 +362,10 @@ final class DriveFixture {
     private static func body(
         of object: FoundObject, _ access: ObjectAccess, _ user: UserName,
         _ loop: any EventLoop, _ deadline: Instant
-    ) async throws(DriveError) -> [UInt8] {
-        do throws(AccessError) {
-            let reader = try await access.read(
-                object, in: user.drive, on: loop, deadline: deadline)
-            var body: [UInt8] = []
-            while let part = try await reader.next() { body += part }
-            return body
-        } catch { throw .access(error) }
+    ) async throws -> [UInt8] {
+        let reader = try await access.read(object, in: user.drive, on: loop, deadline: deadline)
+        var body: [UInt8] = []
+        while let part = try await reader.next() { body += part }
+        return body
     }
 }

@@ -33,10 +33,10 @@ struct LiveSubjectTests {
             func teams() async throws -> [Membership]? {
                 try await testbed.retry {
                     await $0.withAccess(on: testbed[1]) { _, _, deadline throws(AccessError) in
-                        do throws(DriveError) {
+                        do {
                             return try await live.current(deadline: deadline).teams
                         } catch {
-                            guard error == .refused(.forbidden) else {
+                            guard error as? DriveRefusal == .forbidden else {
                                 throw .unavailable("\(error)")
                             }
                             return nil

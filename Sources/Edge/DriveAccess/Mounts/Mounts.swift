@@ -56,7 +56,7 @@ package final class Mounts: Sendable {
     private static let maxAttempts = 10
 
     private let drives: DriveAccess
-    private let known: TTLCache<UserName, MountList, DriveError>
+    private let known: TTLCache<UserName, MountList, any Error>
 
     package init(_ drives: DriveAccess) {
         self.drives = drives
@@ -67,18 +67,18 @@ package final class Mounts: Sendable {
     /// Returns the mounts that the user has accepted. Their items may have been deleted since.
     ///
     /// - Parameter bypassCache: Whether to bypass the cache, which may be a second old.
-    /// - Throws: `DriveError` if any part can't be read. A partial list would make clients delete
+    /// - Throws: If any part can't be read. A partial list would make clients delete
     ///   their local copies.
     package func list(
         of subject: Subject, bypassCache: Bool = false, deadline: Instant
-    ) async throws(DriveError) -> MountList {
+    ) async throws -> MountList {
         let list = try await self.known.value(
             subject.user, in: self.drives.environment, deadline: deadline,
             bypassCache: bypassCache
-        ) { () async throws(DriveError) -> MountList? in
+        ) {
             try await self.read(subject, deadline: deadline)
         }
-        guard let list else { throw .access(.unavailable("can't read the user's shares")) }
+        guard let list else { throw AccessError.unavailable("can't read the user's shares") }
         return list
     }
 
@@ -88,7 +88,7 @@ package final class Mounts: Sendable {
         var isDeclined = false
     }
 
-    private func read(_ subject: Subject, deadline: Instant) async throws(DriveError) -> MountList {
+    private func read(_ subject: Subject, deadline: Instant) async throws -> MountList {
         let found = try await self.find(subject, deadline: deadline)
         let table = try await self.name(found.map(\.wanted), for: subject.user, deadline)
         let names = Dictionary(uniqueKeysWithValues: table.mounts.map { ($0.item, $0.name) })
@@ -101,7 +101,7 @@ package final class Mounts: Sendable {
         return MountList(items: items, revision: table.revision)
     }
 
-    private func find(_ subject: Subject, deadline: Instant) async throws(DriveError) -> [Found] {
+    private func find(_ subject: Subject, deadline: Instant) async throws -> [Found] {
         let own = subject.user.drive
         let teamDrives = try await self.drives.teamDrives(of: subject, deadline: deadline)
         var found = teamDrives.map { drive in
@@ -133,7 +133,7 @@ package final class Mounts: Sendable {
     /// Returns the user's mount table, after assigning names to new mounts.
     private func name(
         _ wanted: [MountPlan.Wanted], for user: UserName, _ deadline: Instant
-    ) async throws(DriveError) -> MountTable {
+    ) async throws -> MountTable {
         for _ in 0..<Self.maxAttempts {
             let table = try await self.drives.query(MountsQuery(of: user), deadline: deadline)
             var taken = Set<[UInt8]>()
@@ -147,21 +147,23 @@ package final class Mounts: Sendable {
             let set = SetMounts(mounts, of: user, replacing: table)
             _ = try await self.drives.submit(set, deadline: deadline)
         }
-        throw .access(.unavailable("the names of the shares keep changing"))
+        throw AccessError.unavailable("the names of the shares keep changing")
     }
 
     /// Adds the mounts' names that exist in the user's own drive to `taken`. Returns whether there
     /// were any.
     private func findConflicts(
         of mounts: [Mount], _ user: UserName, _ taken: inout Set<[UInt8]>, _ deadline: Instant
-    ) async throws(DriveError) -> Bool {
+    ) async throws -> Bool {
         let count = taken.count
         for mount in mounts {
-            do throws(DriveError) {
+            do {
                 _ = try await self.drives.find(
                     ItemPath([mount.name]), in: user.drive, for: user, deadline: deadline)
                 taken.insert(mount.name.key)
-            } catch { guard error == .refused(.noSuchItem) else { throw error } }
+            } catch DriveRefusal.noSuchItem {
+                // The name is free.
+            }
         }
         return taken.count > count
     }
@@ -170,34 +172,32 @@ package final class Mounts: Sendable {
 
     /// Renames a mount. The item keeps its own name.
     ///
-    /// - Throws: `.refused(.noSuchItem)` if it isn't mounted, or `.refused(.nameTaken)`.
+    /// - Throws: `DriveRefusal.noSuchItem` if it isn't mounted, or `DriveRefusal.nameTaken`.
     package func rename(
         _ item: DriveItem, to name: ItemName, for subject: Subject, deadline: Instant
-    ) async throws(DriveError) {
+    ) async throws {
         let user = subject.user
         let table = try await self.drives.query(MountsQuery(of: user), deadline: deadline)
         guard table.mounts.contains(where: { $0.item == item }) else {
-            throw .refused(.noSuchItem)
+            throw DriveRefusal.noSuchItem
         }
         guard !table.mounts.contains(where: { $0.item != item && $0.name.key == name.key }) else {
-            throw .refused(.nameTaken)
+            throw DriveRefusal.nameTaken
         }
         let mounts = table.mounts.map { $0.item == item ? Mount(item, named: name) : $0 }
         let set = SetMounts(mounts, of: subject, replacing: table)
         switch try await self.drives.submit(set, deadline: deadline) {
         case .mountsSet: self.known.forget(user)
-        case .mountsChanged: throw .refused(.nameTaken)
-        case .forbidden: throw .refused(.forbidden)
+        case .mountsChanged: throw DriveRefusal.nameTaken
+        case .forbidden: throw DriveRefusal.forbidden
         }
     }
 
     /// Declines a share, which removes it from the user's drive. The grant remains, and the user
     /// can accept it again.
     ///
-    /// - Throws: `.refused(.noSuchItem)` if the item isn't shared with the user.
-    package func decline(
-        _ item: DriveItem, for subject: Subject, deadline: Instant
-    ) async throws(DriveError) {
+    /// - Throws: `DriveRefusal.noSuchItem` if the item isn't shared with the user.
+    package func decline(_ item: DriveItem, for subject: Subject, deadline: Instant) async throws {
         try await self.drives.answerShare(
             of: item, for: subject, isDeclined: true, deadline: deadline)
         self.known.forget(subject.user)

@@ -16,7 +16,7 @@ extension DriveAccess {
         of path: ItemPath, size: ThumbnailSize = .small, version: VersionID? = nil,
         in drive: BucketName, for subject: some SubjectConvertible, on loop: any EventLoop,
         deadline: Instant
-    ) async throws(DriveError) -> FoundObject? {
+    ) async throws -> FoundObject? {
         let query = ThumbnailQuery(of: path, size: size, version: version, in: drive, for: subject)
         var found = try await self.query(query, deadline: deadline)
         if case .missing = found {
@@ -35,7 +35,7 @@ extension DriveAccess {
             while self.thumbnails.slots.heldBytes > 0 {
                 do { try await loop.sleep(for: Self.idlePollInterval) } catch { return }
             }
-            do throws(DriveError) {
+            do {
                 let deadline = self.objects.callDeadline
                 let drive = try await self.open(file.drive, deadline: deadline)
                 guard let owner = UserName(drive.bucket.owner.text) else { continue }
@@ -49,23 +49,21 @@ extension DriveAccess {
     /// Waits for a process, and generates the thumbnails if they are still missing then.
     private func generateThumbnails(
         _ query: ThumbnailQuery, on loop: any EventLoop, startingBy deadline: Instant
-    ) async throws(DriveError) {
+    ) async throws {
         guard let slot = await self.thumbnails.slots.take(1, on: loop, by: deadline) else {
-            throw .access(.overloaded)
+            throw AccessError.overloaded
         }
         defer { self.thumbnails.slots.release(slot) }
         let found = try await self.query(query, deadline: self.objects.callDeadline)
         guard case .missing(let file) = found else { return }
-        do throws(AccessError) {
-            let reader = try await self.objects.read(
-                file, in: query.drive, on: loop, deadline: self.objects.callDeadline)
-            guard case .decoded(let images, let taken) = try await self.thumbnails.decode(reader)
-            else { return }
-            let thumbnails = try await self.write(images, in: query.drive, on: loop)
-            _ = try await self.objects.metadata.submit(
-                StoreThumbnail(thumbnails, taken: taken, of: file.head.manifest, in: query.drive),
-                deadline: self.objects.callDeadline)
-        } catch { throw .access(error) }
+        let reader = try await self.objects.read(
+            file, in: query.drive, on: loop, deadline: self.objects.callDeadline)
+        guard case .decoded(let images, let taken) = try await self.thumbnails.decode(reader)
+        else { return }
+        let thumbnails = try await self.write(images, in: query.drive, on: loop)
+        _ = try await self.objects.metadata.submit(
+            StoreThumbnail(thumbnails, taken: taken, of: file.head.manifest, in: query.drive),
+            deadline: self.objects.callDeadline)
     }
 
     private func write(

@@ -49,13 +49,13 @@ struct DriveWalk {
 
     /// Returns the next entries, or an empty array at the end.
     ///
-    /// - Throws: `DriveError` if a folder has disappeared or become inaccessible, since the walk
+    /// - Throws: If a folder has disappeared or become inaccessible, since the walk
     ///   would be incomplete.
-    mutating func next(deadline: Instant) async throws(DriveError) -> [Entry] {
+    mutating func next(deadline: Instant) async throws -> [Entry] {
         if let top = self.top.take() { return [top] }
         while let place = self.places.popLast() {
             // Concurrent moves can make the walk deeper than any path in a drive.
-            guard place.depth <= CatalogLimits.itemDepth else { throw .refused(.tooDeep) }
+            guard place.depth <= CatalogLimits.itemDepth else { throw DriveRefusal.tooDeep }
             let subject = try await self.subject.current(deadline: deadline)
             let page = try await self.drives.query(
                 FilesQuery(in: place.folder, of: self.drive, for: subject, after: place.after),

@@ -84,7 +84,7 @@ extension DriveAccess {
     package func store(
         _ files: [FileBatch.File], in drive: BucketName, by subject: Subject,
         on loop: any EventLoop, deadline: Instant
-    ) async -> [Result<FileBatch.Outcome, DriveError>] {
+    ) async -> [Result<FileBatch.Outcome, any Error>] {
         var batches: [FileBatch] = []
         for file in files {
             if batches.last?.isFull ?? true { batches.append(FileBatch(for: self)) }
@@ -92,11 +92,11 @@ extension DriveAccess {
         }
         let sender = LiveSubject(subject, self)
         let results = await Self.concurrently(batches, limit: FileBatch.maxConcurrency) {
-            (batch) async throws(DriveError) in
+            batch in
             try await self.store(batch, in: drive, by: sender, on: loop, deadline: deadline)
         }
         return zip(batches, results).flatMap {
-            (batch, result) -> [Result<FileBatch.Outcome, DriveError>] in
+            (batch, result) -> [Result<FileBatch.Outcome, any Error>] in
             switch result {
             case .success(let outcomes): outcomes
             case .failure(let error): batch.files.map { _ in .failure(error) }
@@ -107,11 +107,11 @@ extension DriveAccess {
     /// Stores a batch, creating missing folders.
     ///
     /// - Returns: Each file's outcome or error, in order.
-    /// - Throws: `DriveError` if the whole batch fails.
+    /// - Throws: If the whole batch fails.
     func store(
         _ batch: FileBatch, in drive: BucketName, by sender: LiveSubject,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveError) -> [Result<FileBatch.Outcome, DriveError>] {
+    ) async throws -> [Result<FileBatch.Outcome, any Error>] {
         let bucket = try await self.open(drive, deadline: deadline)
         let subject = try await sender.current(deadline: deadline)
         let known = await self.preflight(batch.files, in: drive, by: subject, deadline: deadline)
@@ -125,28 +125,27 @@ extension DriveAccess {
     /// file's chunks would take up space that nobody is charged for. Inline files have none.
     private func preflight(
         _ files: [FileBatch.File], in drive: BucketName, by subject: Subject, deadline: Instant
-    ) async -> [Result<FileBatch.Outcome, DriveError>?] {
+    ) async -> [Result<FileBatch.Outcome, any Error>?] {
         let chunked = files.indices.filter {
             files[$0].bytes.count > self.objects.bodies.inlineBytes
         }
         let checks = await Self.concurrently(chunked.map { files[$0] }) {
-            (file) async throws(DriveError) -> FileBatch.Outcome? in
+            (file) async throws -> FileBatch.Outcome? in
             var upload = Upload(to: file.path, in: drive, by: subject)
             upload.stated.sizeBytes = UInt64(file.bytes.count)
             upload.precondition = file.precondition
             upload.createsParents = true
-            do throws(DriveError) {
+            do {
                 try await self.preflight(for: upload, deadline: deadline)
                 return nil
-            } catch {
-                guard error == .refused(.changed) else { throw error }
+            } catch DriveRefusal.changed {
                 // The file is a single block.
                 let hash = SHA256.hash(SHA256.hash(file.bytes))
                 return try await self.findSame(file, hash, in: drive, for: subject, by: deadline)
                     .get()
             }
         }
-        var results = [Result<FileBatch.Outcome, DriveError>?](repeating: nil, count: files.count)
+        var results = [Result<FileBatch.Outcome, any Error>?](repeating: nil, count: files.count)
         for (index, check) in zip(chunked, checks) {
             switch check {
             case .success(let outcome): results[index] = outcome.map { .success($0) }
@@ -160,14 +159,14 @@ extension DriveAccess {
     private func commit(
         _ sent: [FileBatch.File], in bucket: OpenBucket, by sender: LiveSubject,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveError) -> [Result<FileBatch.Outcome, DriveError>] {
+    ) async throws -> [Result<FileBatch.Outcome, any Error>] {
         guard !sent.isEmpty else { return [] }
         let drive = bucket.bucket.name
         let files = try await self.write(sent, in: bucket, on: loop, deadline: deadline)
         let subject = try await sender.current(deadline: deadline)
         let outcomes = try await self.submit(
             PutFiles(files, in: drive, by: subject), deadline: deadline)
-        var results: [Result<FileBatch.Outcome, DriveError>] = []
+        var results: [Result<FileBatch.Outcome, any Error>] = []
         for (index, outcome) in zip(files.indices, outcomes.files) {
             let file = files[index].file
             switch outcome {
@@ -179,11 +178,11 @@ extension DriveAccess {
                     await self.findSame(
                         sent[index], file.details.contentHash, in: drive, for: subject, by: deadline
                     ))
-            case .refused(let refusal): results.append(.failure(.refused(refusal)))
+            case .refused(let refusal): results.append(.failure(refusal))
             case .bucketReplaced:
-                results.append(.failure(.access(self.objects.buckets.bucketReplaced(bucket))))
+                results.append(.failure(self.objects.buckets.bucketReplaced(bucket)))
             case .chunkMarkedForDeletion:
-                results.append(.failure(.access(self.objects.bodies.lateCommit())))
+                results.append(.failure(self.objects.bodies.lateCommit()))
             }
         }
         return results
@@ -193,37 +192,37 @@ extension DriveAccess {
     private func findSame(
         _ file: FileBatch.File, _ contentHash: [UInt8]?, in drive: BucketName, for subject: Subject,
         by deadline: Instant
-    ) async -> Result<FileBatch.Outcome, DriveError> {
-        if case .at = file.precondition { return .failure(.refused(.changed)) }
+    ) async -> Result<FileBatch.Outcome, any Error> {
+        if case .at = file.precondition { return .failure(DriveRefusal.changed) }
         var details = file.details
         details.contentHash = contentHash
-        do throws(DriveError) {
+        do {
             let place = try await self.find(file.path, in: drive, for: subject, deadline: deadline)
                 .place
             details.author = place.item.author
             let isSame =
                 place.isPresent && place.item.file?.details == details
                 && file.path.names.last ?? place.item.name == place.item.name
-            return isSame ? .success(.unchanged(place)) : .failure(.refused(.changed))
-        } catch { return .failure(error == .refused(.noSuchItem) ? .refused(.changed) : error) }
+            return isSame ? .success(.unchanged(place)) : .failure(DriveRefusal.changed)
+        } catch {
+            return .failure(error as? DriveRefusal == .noSuchItem ? DriveRefusal.changed : error)
+        }
     }
 
     /// Stores the files' content, and returns their entries for the command, in order.
     private func write(
         _ files: [FileBatch.File], in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveError) -> [PutFiles.File] {
+    ) async throws -> [PutFiles.File] {
         let results = await Self.concurrently(files, limit: Self.maxConcurrentWrites) {
-            (file) async throws(DriveError) -> PutFiles.File in
-            do throws(AccessError) {
-                let (new, body) = try await self.write(
-                    BytesSource(file.bytes), DeclaredBody(sizeBytes: UInt64(file.bytes.count)),
-                    file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
-                // A body this small becomes a multipart upload only after a long wait for memory.
-                guard case .row(let row) = body.content else { throw .overloaded }
-                return PutFiles.File(
-                    new, row.content(in: bucket), to: file.path, precondition: file.precondition)
-            } catch { throw .access(error) }
+            (file) async throws -> PutFiles.File in
+            let (new, body) = try await self.write(
+                BytesSource(file.bytes), DeclaredBody(sizeBytes: UInt64(file.bytes.count)),
+                file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
+            // A body this small becomes a multipart upload only after a long wait for memory.
+            guard case .row(let row) = body.content else { throw AccessError.overloaded }
+            return PutFiles.File(
+                new, row.content(in: bucket), to: file.path, precondition: file.precondition)
         }
-        return try results.map { (result) throws(DriveError) in try result.get() }
+        return try results.map { result in try result.get() }
     }
 }

@@ -24,7 +24,7 @@ package final class FileFetch {
     package enum Part: Sendable {
         case start(ObjectHead, lengthBytes: UInt64)
         case bytes(ArraySlice<UInt8>)
-        case failure(DriveError)
+        case failure(any Error)
     }
 
     /// A file that has been looked up.
@@ -62,8 +62,8 @@ package final class FileFetch {
 
     /// Returns the next part, or `nil` after the last file.
     ///
-    /// - Throws: `DriveError` if a lookup fails, access is revoked, or a large file can't be read.
-    package func next() async throws(DriveError) -> Part? {
+    /// - Throws: If a lookup fails, access is revoked, or a large file can't be read.
+    package func next() async throws -> Part? {
         if let bytes = try await self.streamed?.next() { return .bytes(bytes) }
         self.streamed = nil
         if let part = self.ready.popFirst() { return part }
@@ -89,8 +89,8 @@ package final class FileFetch {
         let (drives, drive, loop) = (self.drives, self.drive, self.loop)
         let results = await DriveAccess.concurrently(
             Array(files), limit: SmallFiles.maxConcurrency
-        ) { (file) async throws(DriveError) -> [Part] in
-            guard let object = file.object else { throw .refused(.noSuchItem) }
+        ) { (file) async throws -> [Part] in
+            guard let object = file.object else { throw DriveRefusal.noSuchItem }
             let reader = try await RangeReader(object, file.ranges, in: drive, drives, on: loop)
             var content: [UInt8] = []
             while let bytes = try await reader.next() { content += bytes }
@@ -105,21 +105,18 @@ package final class FileFetch {
         }
     }
 
-    private func lookUpPage() async throws(DriveError) {
+    private func lookUpPage() async throws {
         // The caller may still hold bytes of the previous page, whose check is replaced below.
-        do throws(AccessError) { try await self.drives.objects.metadata.lease?.validate() } catch {
-            throw .access(error)
-        }
+        try await self.drives.objects.metadata.lease?.validate()
         let deadline = self.loop.now + Self.stepTimeout
         let subject = try await self.subject.current(deadline: deadline)
         let wanted = self.waiting.prefix(ContentsQuery.maxFiles)
         var contents = [FoundContent?](repeating: nil, count: wanted.count)
-        do throws(DriveError) {
+        do {
             let query = ContentsQuery(wanted.map(\.version), in: self.drive, for: subject)
             contents = try await self.drives.query(query, deadline: deadline).files
-        } catch {
+        } catch DriveRefusal.noSuchDrive {
             // A missing drive must look like one in which the subject can read nothing.
-            guard error == .refused(.noSuchDrive) else { throw error }
         }
         self.waiting = self.waiting.dropFirst(contents.count)
         self.found =
@@ -171,21 +168,17 @@ private final class RangeReader {
     init(
         _ object: FoundObject, _ ranges: [Range<UInt64>], in drive: BucketName,
         _ drives: DriveAccess, on loop: any EventLoop
-    ) async throws(DriveError) {
-        do throws(AccessError) {
-            self.reader = try await drives.objects.read(
-                object, in: drive, on: loop, deadline: loop.now + Self.openTimeout)
-        } catch { throw .access(error) }
+    ) async throws {
+        self.reader = try await drives.objects.read(
+            object, in: drive, on: loop, deadline: loop.now + Self.openTimeout)
         self.ranges = ranges[...]
         self.reader.restrict(to: 0..<0)
     }
 
-    func next() async throws(DriveError) -> ArraySlice<UInt8>? {
+    func next() async throws -> ArraySlice<UInt8>? {
         while self.reader.remainingBytes == 0, let range = self.ranges.popFirst() {
             self.reader.restrict(to: range)
         }
-        do throws(AccessError) { return try await self.reader.next() } catch {
-            throw .access(error)
-        }
+        return try await self.reader.next()
     }
 }

@@ -6,7 +6,7 @@ import Primitives
 
 /// Resumable uploads, whose chunks may arrive at any edge, in any order, over several days.
 ///
-/// Methods throw `DriveError.refused` if the drive rejects the operation, and `.access` if the
+/// Methods throw a `DriveRefusal` if the drive rejects the operation, and an `AccessError` if the
 /// cluster fails it.
 package struct FileUploads: Sendable {
     /// The maximum size of a file, and of a chunk.
@@ -29,26 +29,26 @@ package struct FileUploads: Sendable {
     package func open(
         _ plan: FileUpload.Plan, to path: ItemPath, in drive: BucketName, by subject: Subject,
         createsParents: Bool, base: FileUpload.Base? = nil, deadline: Instant
-    ) async throws(DriveError) -> FileUpload {
+    ) async throws -> FileUpload {
         var open = OpenFileUpload(
             plan, to: path, in: drive, by: subject, createsParents: createsParents)
         open.base = base
         switch try await self.drives.submit(open, deadline: deadline) {
         case .fileUploadOpened(let upload): return upload
-        case .driveRefused(let refusal): throw .refused(refusal)
+        case .driveRefused(let refusal): throw refusal
         }
     }
 
     /// Returns one of the user's uploads that is in progress or was completed within the last day.
     ///
-    /// - Throws: `.refused(.noSuchUpload)` if there is none, or `.refused(.forbidden)` if the user
+    /// - Throws: `DriveRefusal.noSuchUpload` if there is none, or `DriveRefusal.forbidden` if the user
     ///   may no longer write there.
     package func upload(
         _ name: UploadName, of subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> FileUpload {
-        do throws(DriveError) {
+    ) async throws -> FileUpload {
+        do {
             let upload = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
-            guard upload.user == subject.user else { throw .refused(.noSuchUpload) }
+            guard upload.user == subject.user else { throw DriveRefusal.noSuchUpload }
             let owner = try await self.owner(of: name.bucket, deadline: deadline)
             guard owner != subject.user.owner || subject.scope != nil else { return upload }
             // The permission may have been revoked since, or the session may be scoped to other
@@ -61,20 +61,18 @@ package struct FileUploads: Sendable {
             }
             switch refusal {
             case nil, .quotaExceeded: return upload
-            case .forbidden: throw .refused(.forbidden)
-            case .some: throw .refused(.noSuchUpload)
+            case .forbidden: throw DriveRefusal.forbidden
+            case .some: throw DriveRefusal.noSuchUpload
             }
-        } catch { throw error == .refused(.noSuchItem) ? .refused(.noSuchUpload) : error }
+        } catch DriveRefusal.noSuchItem { throw DriveRefusal.noSuchUpload }
     }
 
-    private func owner(
-        of drive: BucketName, deadline: Instant
-    ) async throws(DriveError) -> OwnerID {
+    private func owner(of drive: BucketName, deadline: Instant) async throws -> OwnerID {
         do throws(AccessError) {
             return try await self.drives.objects.buckets.owner(of: drive, deadline: deadline)
         } catch {
-            if case .noSuchBucket = error { throw .refused(.noSuchDrive) }
-            throw .access(error)
+            if case .noSuchBucket = error { throw DriveRefusal.noSuchDrive }
+            throw error
         }
     }
 
@@ -86,10 +84,10 @@ package struct FileUploads: Sendable {
     package func store(
         _ chunk: PartNumber, of upload: FileUpload, _ name: UploadName, _ source: any BodySource,
         stated: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveError) -> (etag: ObjectETag, file: LocatedItem?)? {
+    ) async throws -> (etag: ObjectETag, file: LocatedItem?)? {
         let sender = LiveSubject(subject, self.drives)
         guard let size = upload.plan.size(of: chunk), size == stated.sizeBytes ?? size else {
-            throw .access(.bodyIncomplete)
+            throw AccessError.bodyIncomplete
         }
         guard upload.finished == nil else {
             let sha256 = try await Self.sha256(of: source, maxBytes: size)
@@ -111,11 +109,11 @@ package struct FileUploads: Sendable {
                 on: loop, deadline: deadline
             ) { received = $0 }
         } catch {
-            guard case .noSuchUpload = error else { throw .access(error) }
+            guard case .noSuchUpload = error else { throw error }
             // Another request may have completed the upload, before or after this body was read.
             let deadline = max(deadline, self.drives.objects.callDeadline)
             let now = try await self.upload(name, of: subject, deadline: deadline)
-            guard now.finished != nil else { throw .refused(.noSuchUpload) }
+            guard now.finished != nil else { throw DriveRefusal.noSuchUpload }
             let sha256 =
                 if let received { received } else {
                     try await Self.sha256(of: source, maxBytes: size)
@@ -135,7 +133,7 @@ package struct FileUploads: Sendable {
     private func repeated(
         _ chunk: PartNumber, _ sha256: [UInt8], _ upload: FileUpload, _ name: UploadName,
         by subject: Subject, _ loop: any EventLoop, _ deadline: Instant
-    ) async throws(DriveError) -> (etag: ObjectETag, file: LocatedItem?)? {
+    ) async throws -> (etag: ObjectETag, file: LocatedItem?)? {
         // Receiving the body took its own time.
         let deadline = max(deadline, self.drives.objects.callDeadline)
         // The part rows last as long as the file version that they became.
@@ -150,7 +148,7 @@ package struct FileUploads: Sendable {
     /// Hashes a body, and stops reading once it is longer than `maxBytes`.
     private static func sha256(
         of source: any BodySource, maxBytes: UInt64
-    ) async throws(DriveError) -> [UInt8] {
+    ) async throws -> [UInt8] {
         var digest = SHA256Digest()
         var receivedBytes: UInt64 = 0
         do throws(BodyError) {
@@ -160,7 +158,7 @@ package struct FileUploads: Sendable {
                 digest.update(bytes)
                 receivedBytes += UInt64(bytes.count)
             }
-        } catch { throw .access(.source(error)) }
+        } catch { throw AccessError.source(error) }
         return digest.finish()
     }
 
@@ -171,81 +169,74 @@ package struct FileUploads: Sendable {
     /// Turns an upload whose chunks have all arrived into a file. It is idempotent.
     ///
     /// - Parameter path: A new destination, or `nil` for the original one.
-    /// - Throws: `.refused(.changed)` if chunks are missing, or the file to be replaced has
-    ///   changed; `.refused(.contentMismatch)` if the chunks don't have the declared hash.
+    /// - Throws: `DriveRefusal.changed` if chunks are missing, or the file to be replaced has
+    ///   changed; `DriveRefusal.contentMismatch` if the chunks don't have the declared hash.
     package func complete(
         _ upload: FileUpload, _ name: UploadName, to path: ItemPath? = nil, by subject: Subject,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveError) -> LocatedItem {
-        guard upload.isComplete else { throw .refused(.changed) }
+    ) async throws -> LocatedItem {
+        guard upload.isComplete else { throw DriveRefusal.changed }
         for _ in 0..<Self.maxCompletions {
             let complete = try await self.completion(
                 of: upload, name, to: path, by: subject, on: loop, deadline: deadline)
             // Hashing a large file takes its own time.
             let deadline = max(deadline, self.drives.objects.callDeadline)
-            do throws(DriveError) {
+            do {
                 let place = try await self.drives.change(complete, deadline: deadline)
                 self.drives.objects.newFiles.add(place.item, in: name.bucket)
                 return place.maskingName(as: path?.names.last ?? upload.name)
             } catch {
-                guard error == .refused(.changed) else { throw error }
+                guard error as? DriveRefusal == .changed else { throw error }
                 // If no chunk was replaced, then the target file has changed.
                 let revision = try await self.revision(name, deadline)
                 guard revision != complete.revision else { throw error }
             }
         }
-        throw .access(.unavailable("chunks of the upload keep being replaced"))
+        throw AccessError.unavailable("chunks of the upload keep being replaced")
     }
 
     /// Cancels an upload and deletes its chunks.
     ///
-    /// - Throws: `.refused(.noSuchUpload)` if it doesn't exist or is complete.
-    package func cancel(
-        _ name: UploadName, by subject: Subject, deadline: Instant
-    ) async throws(DriveError) {
+    /// - Throws: `DriveRefusal.noSuchUpload` if it doesn't exist or is complete.
+    package func cancel(_ name: UploadName, by subject: Subject, deadline: Instant) async throws {
         let upload: FileUpload?
-        do throws(DriveError) {
+        do {
             upload = try await self.all(in: name.bucket, for: subject, deadline: deadline)
                 .first { $0.id == name.id }
-        } catch {
-            guard case .refused = error else { throw error }
+        } catch is DriveRefusal {
             upload = try await self.upload(name, of: subject, deadline: deadline)
         }
-        guard let upload, upload.finished == nil else { throw .refused(.noSuchUpload) }
+        guard let upload, upload.finished == nil else { throw DriveRefusal.noSuchUpload }
         _ = try await self.drives.submit(AbortUpload(upload: name), deadline: deadline)
     }
 
     /// Returns all users' unfinished uploads to a drive.
     ///
-    /// - Throws: `.refused(.forbidden)` unless the subject manages the drive.
+    /// - Throws: `DriveRefusal.forbidden` unless the subject manages the drive.
     package func all(
         in drive: BucketName, for subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> [FileUpload] {
+    ) async throws -> [FileUpload] {
         let usage = try await self.drives.drive(drive, for: subject, deadline: deadline).usage()
-        guard usage.role == .manager else { throw .refused(.forbidden) }
+        guard usage.role == .manager else { throw DriveRefusal.forbidden }
         return try await self.drives.all(FileUploadsQuery(of: nil, in: drive), deadline: deadline)
     }
 
     // MARK: Combining parts
 
-    private func revision(
-        _ name: UploadName, _ deadline: Instant
-    ) async throws(DriveError) -> UInt64? {
+    private func revision(_ name: UploadName, _ deadline: Instant) async throws -> UInt64? {
         do throws(AccessError) {
             return try await self.drives.objects.listParts(
                 of: name.id, in: name.bucket, limit: 1, deadline: deadline
             ).revision
         } catch {
             if case .noSuchUpload = error { return nil }
-            throw .access(error)
+            throw error
         }
     }
 
     /// Returns the SHA-256 of each stored chunk by number, or `nil` if the upload is no longer
     /// open.
-    package func hashes(
-        of name: UploadName, deadline: Instant
-    ) async throws(DriveError) -> [Int: [UInt8]]? {
+    package func hashes(of name: UploadName, deadline: Instant) async throws -> [Int: [UInt8]]? {
         try await self.parts(of: name, deadline: deadline).map {
             $0.parts.reduce(into: [:]) { $0[Int($1.number.rawValue)] = $1.sha256 }
         }
@@ -255,7 +246,7 @@ package struct FileUploads: Sendable {
     /// is one chunk.
     package func hashes(
         of file: StoredFile, in drive: BucketName, deadline: Instant
-    ) async throws(DriveError) -> Set<[UInt8]> {
+    ) async throws -> Set<[UInt8]> {
         var hashes = Set([file.head.sha256].compactMap(\.self))
         var next: PartNumber? = .min
         while let first = next {
@@ -272,7 +263,7 @@ package struct FileUploads: Sendable {
     /// open.
     private func parts(
         of name: UploadName, deadline: Instant
-    ) async throws(DriveError) -> (parts: [ListedPart], revision: UInt64)? {
+    ) async throws -> (parts: [ListedPart], revision: UInt64)? {
         var parts: [ListedPart] = []
         var revision = UInt64.max
         do throws(AccessError) {
@@ -285,7 +276,7 @@ package struct FileUploads: Sendable {
             }
         } catch {
             if case .noSuchUpload = error { return nil }
-            throw .access(error)
+            throw error
         }
     }
 
@@ -293,28 +284,26 @@ package struct FileUploads: Sendable {
     private func completion(
         of upload: FileUpload, _ name: UploadName, to path: ItemPath?, by subject: Subject,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveError) -> CompleteFileUpload {
+    ) async throws -> CompleteFileUpload {
         // If another edge has already completed the upload, the group returns the file anyway.
         let (parts, revision) = try await self.parts(of: name, deadline: deadline) ?? ([], 0)
         var table = PartTable()
         var tags = MD5Digest()
         for part in parts {
             guard table.append(part.number, sizeBytes: part.size) else {
-                throw .access(.broken("the chunks of \(name) are out of order"))
+                throw AccessError.broken("the chunks of \(name) are out of order")
             }
             tags.update(Hex.decode(part.etag.text) ?? [])
         }
         let tag = "\(Hex.encode(tags.finish()))-\(parts.count)"
         guard let etag = ObjectETag(tag) else {
-            throw .access(.broken("\(tag) is not a valid ETag"))
+            throw AccessError.broken("\(tag) is not a valid ETag")
         }
         let blocks: FileBlocks
         let contentHash: [UInt8]?
-        do throws(AccessError) {
-            blocks = FileBlocks(
-                try await self.drives.objects.read(table, of: name, on: loop, deadline: deadline))
-            contentHash = try await blocks.contentHash()
-        } catch { throw .access(error) }
+        blocks = FileBlocks(
+            try await self.drives.objects.read(table, of: name, on: loop, deadline: deadline))
+        contentHash = try await blocks.contentHash()
         var complete = CompleteFileUpload(
             name.id, table, revision: revision, etag: etag, contentHash: contentHash,
             checksums: ObjectChecksum.crc32(ofParts: parts).map { [$0] } ?? [], to: path,

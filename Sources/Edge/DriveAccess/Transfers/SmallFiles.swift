@@ -23,17 +23,15 @@ struct SmallFiles {
         self.subject = subject
     }
 
-    func open(_ object: FoundObject) async throws(DriveError) -> ObjectReader {
-        do throws(AccessError) {
-            return try await self.drives.objects.read(
-                object, in: self.drive, on: self.loop, deadline: self.loop.now + Self.timeout)
-        } catch { throw .access(error) }
+    func open(_ object: FoundObject) async throws -> ObjectReader {
+        try await self.drives.objects.read(
+            object, in: self.drive, on: self.loop, deadline: self.loop.now + Self.timeout)
     }
 
     /// Returns the entries with their content, which is `nil` for folders and large files.
     func reading(
         _ entries: [DriveWalk.Entry]
-    ) async throws(DriveError) -> [(entry: DriveWalk.Entry, content: [UInt8]?)] {
+    ) async throws -> [(entry: DriveWalk.Entry, content: [UInt8]?)] {
         let sources = entries.map { entry in
             entry.object.map { ZipDownload.Source.object($0) } ?? .none
         }
@@ -44,16 +42,16 @@ struct SmallFiles {
     /// Returns the content of the small files among `sources[places]`, keyed by index.
     func read(
         _ sources: [ZipDownload.Source], at places: Range<Int>
-    ) async throws(DriveError) -> [Int: [UInt8]] {
+    ) async throws -> [Int: [UInt8]] {
         var contents: [Int: [UInt8]] = [:]
-        var failure: DriveError?
-        func take(_ place: Int, _ result: Result<[UInt8], DriveError>) {
+        var failure: (any Error)?
+        func take(_ place: Int, _ result: Result<[UInt8], any Error>) {
             switch result {
             case .success(let bytes): contents[place] = bytes
             case .failure(let error): failure = failure ?? error
             }
         }
-        await withTaskGroup(of: (Int, Result<[UInt8], DriveError>).self) { group in
+        await withTaskGroup(of: (Int, Result<[UInt8], any Error>).self) { group in
             var running = 0
             for place in places {
                 let source = sources[place]
@@ -74,7 +72,7 @@ struct SmallFiles {
         return contents
     }
 
-    private func object(of source: ZipDownload.Source) async throws(DriveError) -> FoundObject {
+    private func object(of source: ZipDownload.Source) async throws -> FoundObject {
         switch source {
         case .object(let object): return object
         case .version(let path, let version):
@@ -86,16 +84,14 @@ struct SmallFiles {
             if let object = found.object { return object }
         case .none: break
         }
-        throw .access(.broken("a folder has no content to read"))
+        throw AccessError.broken("a folder has no content to read")
     }
 
-    private func read(_ source: ZipDownload.Source) async -> Result<[UInt8], DriveError> {
-        do throws(DriveError) {
+    private func read(_ source: ZipDownload.Source) async -> Result<[UInt8], any Error> {
+        do {
             let reader = try await self.open(try await self.object(of: source))
             var bytes: [UInt8] = []
-            do throws(AccessError) {
-                while let next = try await reader.next() { bytes += next }
-            } catch { throw .access(error) }
+            while let next = try await reader.next() { bytes += next }
             return .success(bytes)
         } catch { return .failure(error) }
     }

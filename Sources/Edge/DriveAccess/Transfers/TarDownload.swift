@@ -39,8 +39,8 @@ package final class TarDownload {
 
     /// Returns the next bytes, or `nil` at the end.
     ///
-    /// - Throws: `DriveError` if a folder or file can't be read.
-    package func next() async throws(DriveError) -> ArraySlice<UInt8>? {
+    /// - Throws: If a folder or file can't be read.
+    package func next() async throws -> ArraySlice<UInt8>? {
         while true {
             if let open = self.open {
                 if !self.piece.isEmpty { return self.takePiece() }
@@ -70,7 +70,7 @@ package final class TarDownload {
         return self.piece[...]
     }
 
-    private func append(_ entry: DriveWalk.Entry, _ content: [UInt8]?) async throws(DriveError) {
+    private func append(_ entry: DriveWalk.Entry, _ content: [UInt8]?) async throws {
         var header = ArchiveEntry(of: entry)
         if entry.item.file?.details.isSymbolicLink == true, let content {
             header.kind = .symbolicLink(target: String(decoding: content, as: UTF8.self))
@@ -89,8 +89,8 @@ package final class TarDownload {
         }
     }
 
-    private func read(_ reader: ObjectReader) async throws(DriveError) -> ArraySlice<UInt8>? {
-        do throws(AccessError) { return try await reader.next() } catch { throw .access(error) }
+    private func read(_ reader: ObjectReader) async throws -> ArraySlice<UInt8>? {
+        try await reader.next()
     }
 }
 

@@ -9,7 +9,7 @@ import Primitives
 /// If a path occurs twice, as after `tar --append`, the later entry becomes the newer version.
 package struct TarUpload: Sendable {
     /// A summary of what was extracted and what failed.
-    package struct Report: Equatable, Sendable {
+    package struct Report: Sendable {
         package var files = 0
         package var folders = 0
         package var bytes: UInt64 = 0
@@ -27,12 +27,12 @@ package struct TarUpload: Sendable {
     }
 
     /// An entry that could not be extracted.
-    package struct Failure: Equatable, Sendable {
+    package struct Failure: Sendable {
         package let path: String
         package let reason: Reason
     }
 
-    package enum Reason: Equatable, Sendable {
+    package enum Reason: Sendable {
         /// Drives can't represent the entry's name or depth.
         case impossible
         /// The entry isn't a regular file, folder or symbolic link.
@@ -40,7 +40,7 @@ package struct TarUpload: Sendable {
         /// The name is equivalent to an existing one. That file's previous content is kept as a
         /// version.
         case replaced(ItemName)
-        case error(DriveError)
+        case error(any Error)
     }
 
     /// Why the rest of an archive wasn't read. Earlier files are stored.
@@ -188,7 +188,7 @@ package struct TarUpload: Sendable {
         guard let path = self.path(of: entry) else {
             return Stored(entry: entry, error: .impossible)
         }
-        do throws(DriveError) {
+        do {
             let deadline = self.loop.now + Self.stepTimeout
             let subject = try await self.subject.current(deadline: deadline)
             guard entry.kind != .folder else {
@@ -226,7 +226,7 @@ package struct TarUpload: Sendable {
     }
 
     private func store(_ batch: Batch) async -> [Stored] {
-        do throws(DriveError) {
+        do {
             let outcomes = try await self.drives.store(
                 batch.files, in: self.drive, by: self.subject, on: self.loop,
                 deadline: self.loop.now + Self.stepTimeout)

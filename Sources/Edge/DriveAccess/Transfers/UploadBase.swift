@@ -7,7 +7,7 @@ import Primitives
 
 /// The version of a file from which an upload takes unchanged data, opened for the uploading user.
 ///
-/// Methods throw `DriveError.access` if the cluster fails.
+/// Methods throw `AccessError` if the cluster fails.
 package struct UploadBase {
     package let reader: ObjectReader
     private let base: FileUpload.Base
@@ -20,23 +20,20 @@ package struct UploadBase {
     package init?(
         of upload: FileUpload, _ name: UploadName, for subject: Subject, _ drives: DriveAccess,
         on loop: any EventLoop
-    ) async throws(DriveError) {
+    ) async throws {
         guard let base = upload.base else { return nil }
         let deadline = drives.objects.callDeadline
         let found: FoundItem
-        do throws(DriveError) {
+        do {
             found = try await drives.find(
                 ItemPath(from: base.item), version: base.version, in: name.bucket, for: subject,
                 withBytes: true, deadline: deadline)
-        } catch {
-            guard case .refused = error else { throw error }
+        } catch is DriveRefusal {
             return nil
         }
         guard found.place.isPresent, let object = found.object else { return nil }
-        do throws(AccessError) {
-            self.reader = try await drives.objects.read(
-                object, in: name.bucket, on: loop, deadline: deadline)
-        } catch { throw .access(error) }
+        self.reader = try await drives.objects.read(
+            object, in: name.bucket, on: loop, deadline: deadline)
         self.base = base
         self.upload = upload
         self.name = name
@@ -51,14 +48,12 @@ package struct UploadBase {
     ///
     /// - Parameter hashes: The SHA-256 of each block of the new file.
     /// - Returns: The upload with these chunks.
-    package func keepBlocks(_ hashes: [[UInt8]]) async throws(DriveError) -> FileUpload {
+    package func keepBlocks(_ hashes: [[UInt8]]) async throws -> FileUpload {
         let wanted = Set(hashes)
         var known: [[UInt8]: FileBlocks.Block] = [:]
-        do throws(AccessError) {
-            try await FileBlocks(self.reader).forEachRecorded { block in
-                if wanted.contains(block.digest.sha256) { known[block.digest.sha256] = block }
-            }
-        } catch { throw .access(error) }
+        try await FileBlocks(self.reader).forEachRecorded { block in
+            if wanted.contains(block.digest.sha256) { known[block.digest.sha256] = block }
+        }
         let blocksPerChunk = Int(self.upload.plan.chunkBytes / CatalogLimits.blockBytes)
         var upload = self.upload
         var parts: [PutPart] = []
@@ -108,7 +103,7 @@ package struct UploadBase {
     }
 
     /// Returns the upload with these parts, or `nil` if the base or the upload is gone.
-    private func keep(_ parts: [PutPart]) async throws(DriveError) -> FileUpload? {
+    private func keep(_ parts: [PutPart]) async throws -> FileUpload? {
         let keep = KeepParts(parts, of: self.name, from: self.base, by: self.subject)
         switch try await self.drives.submit(keep, deadline: self.drives.objects.callDeadline) {
         case .fileUploadOpened(let upload): return upload
@@ -120,18 +115,14 @@ package struct UploadBase {
 
     /// Counts the base's bytes whose chunks the new file has too. What was kept earlier doesn't
     /// tell, because a client may replace a kept chunk, or keep one block many times.
-    func bytesShared(
-        with file: FileBlocks
-    ) async throws(DriveError) -> CompleteFileUpload.SharedBytes {
+    func bytesShared(with file: FileBlocks) async throws -> CompleteFileUpload.SharedBytes {
         var names: Set<ChunkName> = []
         var count: UInt64 = 0
-        do throws(AccessError) {
-            // A block's chunks are shared together, so the first stands for all.
-            try await file.forEachRecorded { names.insert($0.chunks[0].name) }
-            try await FileBlocks(self.reader).forEachRecorded { block in
-                if names.contains(block.chunks[0].name) { count += UInt64(block.digest.sizeBytes) }
-            }
-        } catch { throw .access(error) }
+        // A block's chunks are shared together, so the first stands for all.
+        try await file.forEachRecorded { names.insert($0.chunks[0].name) }
+        try await FileBlocks(self.reader).forEachRecorded { block in
+            if names.contains(block.chunks[0].name) { count += UInt64(block.digest.sizeBytes) }
+        }
         return .init(count, of: self.base.version)
     }
 }

@@ -59,17 +59,15 @@ package final class ZipDownload {
     ///
     /// - Returns: `nil` if there are more than `maxFiles` entries, or their paths exceed
     ///   `maxPathBytes`.
-    /// - Throws: `DriveError` if a folder can't be listed.
+    /// - Throws: If a folder can't be listed.
     package static func prepare(
         _ folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, on loop: any EventLoop
-    ) async throws(DriveError) -> ZipDownload? {
+    ) async throws -> ZipDownload? {
         for _ in 0..<Self.maxRestarts {
-            do throws(DriveError) {
+            do {
                 return try await Self.list(folder, name, drive, subject, drives, loop)
-            } catch {
-                guard error == .refused(.noSuchItem) else { throw error }
-            }
+            } catch DriveRefusal.noSuchItem { continue }
         }
         return try await Self.list(folder, name, drive, subject, drives, loop)
     }
@@ -77,7 +75,7 @@ package final class ZipDownload {
     private static func list(
         _ folder: LocatedItem, _ name: String, _ drive: BucketName, _ subject: Subject,
         _ drives: DriveAccess, _ loop: any EventLoop
-    ) async throws(DriveError) -> ZipDownload? {
+    ) async throws -> ZipDownload? {
         var layout = ZipLayout()
         var sources: [Source] = []
         var pathBytes = 0
@@ -105,18 +103,14 @@ package final class ZipDownload {
     }
 
     /// Returns the stored CRC-32, or reads the file if it has none.
-    private static func crc32(
-        of object: FoundObject, _ files: SmallFiles
-    ) async throws(DriveError) -> UInt32 {
+    private static func crc32(of object: FoundObject, _ files: SmallFiles) async throws -> UInt32 {
         let known = object.head.checksums.first { $0.algorithm == .crc32 && $0.partCount == 0 }
         if let known { return known.value.reduce(0) { $0 << 8 | UInt32($1) } }
         let reader = try await files.open(object)
         var sum: UInt32 = 0
-        do throws(AccessError) {
-            while let bytes = try await reader.next() {
-                sum = bytes.withUnsafeBytes { CRC32.of($0, after: sum) }
-            }
-        } catch { throw .access(error) }
+        while let bytes = try await reader.next() {
+            sum = bytes.withUnsafeBytes { CRC32.of($0, after: sum) }
+        }
         return sum
     }
 
@@ -128,8 +122,8 @@ package final class ZipDownload {
 
     /// Returns the next bytes, or `nil` at the end of the range.
     ///
-    /// - Throws: `DriveError` if a file can't be read.
-    package func next() async throws(DriveError) -> ArraySlice<UInt8>? {
+    /// - Throws: If a file can't be read.
+    package func next() async throws -> ArraySlice<UInt8>? {
         while !self.range.isEmpty {
             let start = self.range.lowerBound
             guard start < self.layout.directoryStart else {
@@ -163,15 +157,13 @@ package final class ZipDownload {
         return low
     }
 
-    private func read(
-        _ place: Int, _ content: Range<UInt64>
-    ) async throws(DriveError) -> ArraySlice<UInt8>? {
+    private func read(_ place: Int, _ content: Range<UInt64>) async throws -> ArraySlice<UInt8>? {
         if content.upperBound - content.lowerBound <= SmallFiles.maxBytes {
             return try await self.readSmall(place, content)
         }
         if self.open == nil {
             guard case .object(let object) = self.sources[place] else {
-                throw .access(.broken("a large file has no chunks"))
+                throw AccessError.broken("a large file has no chunks")
             }
             let reader = try await self.files.open(object)
             let end = min(content.upperBound, self.range.upperBound)
@@ -179,11 +171,10 @@ package final class ZipDownload {
                 to: (self.range.lowerBound - content.lowerBound)..<(end - content.lowerBound))
             self.open = reader
         }
-        let bytes: ArraySlice<UInt8>?
-        do throws(AccessError) { bytes = try await self.open?.next() } catch {
-            throw .access(error)
+        let bytes = try await self.open?.next()
+        guard let bytes else {
+            throw AccessError.broken("a file is shorter than its recorded size")
         }
-        guard let bytes else { throw .access(.broken("a file is shorter than its recorded size")) }
         self.range = (self.range.lowerBound + UInt64(bytes.count))..<self.range.upperBound
         if self.range.lowerBound == content.upperBound { self.open = nil }
         return bytes
@@ -191,14 +182,14 @@ package final class ZipDownload {
 
     private func readSmall(
         _ place: Int, _ content: Range<UInt64>
-    ) async throws(DriveError) -> ArraySlice<UInt8>? {
+    ) async throws -> ArraySlice<UInt8>? {
         if self.ready[place] == nil {
             let places = place..<min(place + SmallFiles.maxConcurrency, self.sources.count)
             self.ready = try await self.files.read(self.sources, at: places)
         }
         guard let bytes = self.ready.removeValue(forKey: place),
             UInt64(bytes.count) == content.upperBound - content.lowerBound
-        else { throw .access(.broken("a file is shorter than its recorded size")) }
+        else { throw AccessError.broken("a file is shorter than its recorded size") }
         return self.take(bytes, from: content.lowerBound)
     }
 }

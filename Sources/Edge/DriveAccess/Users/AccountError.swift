@@ -1,5 +1,4 @@
 import Catalog
-import ClusterClient
 
 /// Why an operation on an account failed.
 package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
@@ -24,7 +23,6 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
     case tooManyKeys(Int)
     /// The master key is being rotated.
     case masterKeyRotating
-    case cluster(ClusterError)
 
     package var description: String {
         switch self {
@@ -55,7 +53,6 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
         case .noSuchKey: "You have no such access key"
         case .tooManyKeys(let limit): "You already have \(limit) access keys. Delete one first"
         case .masterKeyRotating: "The master key is being rotated. Try again"
-        case .cluster(let error): "\(error)"
         }
     }
 }

@@ -8,23 +8,18 @@ extension Accounts {
     private static let maxKeys = 100
 
     /// Returns the owner's keys, except those that a password change has revoked.
-    package func accessKeys(
-        of owner: OwnerID, deadline: Instant
-    ) async throws(AccountError) -> [AccessKey] {
+    package func accessKeys(of owner: OwnerID, deadline: Instant) async throws -> [AccessKey] {
         let (user, keys) = try await self.storedKeys(of: owner, deadline: deadline)
         return keys.filter { !$0.isRevoked(by: user) }
     }
 
     private func storedKeys(
         of owner: OwnerID, deadline: Instant
-    ) async throws(AccountError) -> (user: User?, keys: [AccessKey]) {
-        try await self.mappingErrors {
-            () async throws(ClusterError) -> (user: User?, keys: [AccessKey]) in
-            // Read the keys first: a key that is newer than the user's row would look revoked.
-            let keys = try await self.cluster.accessKeys(deadline: deadline)
-            let user = try await self.cluster.user(owner, deadline: deadline)
-            return (user, keys.filter { $0.owner == owner })
-        }
+    ) async throws -> (user: User?, keys: [AccessKey]) {
+        // Read the keys first: a key that is newer than the user's row would look revoked.
+        let keys = try await self.cluster.accessKeys(deadline: deadline)
+        let user = try await self.cluster.user(owner, deadline: deadline)
+        return (user, keys.filter { $0.owner == owner })
     }
 
     /// Creates an access key. Its secret can't be retrieved later.
@@ -32,7 +27,7 @@ extension Accounts {
     /// - Throws: `.tooManyKeys` if the owner already has 100.
     package func createAccessKey(
         for owner: OwnerID, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) -> (id: AccessKeyID, secret: String) {
+    ) async throws -> (id: AccessKeyID, secret: String) {
         let (user, keys) = try await self.storedKeys(of: owner, deadline: deadline)
         // Deleting revoked keys here bounds the rows of one owner.
         for key in keys where key.isRevoked(by: user) {
@@ -40,16 +35,14 @@ extension Accounts {
                 DeleteOwnAccessKey(key.id, of: owner), by: credential, deadline: deadline)
         }
         guard keys.count(where: { !$0.isRevoked(by: user) }) < Self.maxKeys else {
-            throw .tooManyKeys(Self.maxKeys)
+            throw AccountError.tooManyKeys(Self.maxKeys)
         }
         let name = "HF" + Hex.encode(self.environment.randomBytes(9)).uppercased()
         guard let id = AccessKeyID(name) else {
             brokenInvariant("\(name) must be a valid access key ID")
         }
         for _ in 0..<Self.wrappingAttempts {
-            let made = try await self.mappingErrors { () async throws(ClusterError) in
-                try await self.cluster.generate(.accessKey(id), deadline: deadline)
-            }
+            let made = try await self.cluster.generate(.accessKey(id), deadline: deadline)
             let key = AccessKey(
                 id: id, owner: owner, state: .active, wrappedSecret: made.wrapped,
                 epoch: user?.keyEpoch ?? 0)
@@ -59,10 +52,10 @@ extension Accounts {
                 try await self.audit(.accessKeyCreated, name: name, in: drives, deadline: deadline)
                 return (id, String(decoding: made.revealed, as: UTF8.self))
             case .wrongMasterKey: continue
-            case .accessKeyTaken, .limitReached: throw .masterKeyRotating
+            case .accessKeyTaken, .limitReached: throw AccountError.masterKeyRotating
             }
         }
-        throw .masterKeyRotating
+        throw AccountError.masterKeyRotating
     }
 
     /// Deletes an access key.
@@ -70,9 +63,9 @@ extension Accounts {
     /// - Throws: `.noSuchKey` unless it belongs to the owner.
     package func deleteAccessKey(
         _ id: AccessKeyID, of owner: OwnerID, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         let delete = DeleteOwnAccessKey(id, of: owner)
         guard try await self.submit(delete, by: credential, deadline: deadline) == .accessKeyDeleted
-        else { throw .noSuchKey }
+        else { throw AccountError.noSuchKey }
     }
 }

@@ -13,10 +13,8 @@ extension Accounts {
     ///   the user and all their teams.
     func revokeLocks(of name: UserName, through teams: [UserName]? = nil, deadline: Instant) async {
         let deadline = min(deadline, self.environment.now + Self.lockRevocationTimeout)
-        do throws(AccountError) {
-            let user = try await self.mappingErrors { () async throws(ClusterError) in
-                try await self.cluster.query(UserQuery(name), deadline: deadline).found
-            }
+        do {
+            let user = try await self.cluster.query(UserQuery(name), deadline: deadline).found
             let remaining = user.flatMap { $0.isDisabled || $0.isRemoved ? nil : $0.teams }
             for principal in teams ?? [name] + (user?.teams.map(\.team) ?? []) {
                 for drive in try await self.drives(editableBy: principal, deadline: deadline) {
@@ -34,10 +32,9 @@ extension Accounts {
     /// Returns the drives that a user or team owns, and those of their first page of shares.
     private func drives(
         editableBy principal: UserName, deadline: Instant
-    ) async throws(AccountError) -> [BucketName] {
-        let shares = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.query(SharesQuery(with: principal), deadline: deadline).found
-        }
+    ) async throws -> [BucketName] {
+        let shares = try await self.cluster.query(SharesQuery(with: principal), deadline: deadline)
+            .found
         let editable = (shares?.items ?? []).filter { $0.notice.role ?? .viewer >= .editor }
         let drives =
             try await self.drives(of: principal, deadline: deadline)

@@ -7,31 +7,26 @@ import Primitives
 /// Teams, their members and their drives.
 extension Accounts {
     /// Returns all teams that weren't removed, sorted by name.
-    package func teams(deadline: Instant) async throws(AccountError) -> [Team] {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.teams(deadline: deadline).filter { !$0.isRemoved }
-        }
+    package func teams(deadline: Instant) async throws -> [Team] {
+        try await self.cluster.teams(deadline: deadline).filter { !$0.isRemoved }
     }
 
     /// Returns a team.
     ///
     /// - Throws: `.noSuchTeam` if it doesn't exist or was removed.
-    package func team(_ name: UserName, deadline: Instant) async throws(AccountError) -> Team {
-        let team = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.query(TeamQuery(name), deadline: deadline).found
-        }
-        guard let team, !team.isRemoved else { throw .noSuchTeam(name) }
+    package func team(_ name: UserName, deadline: Instant) async throws -> Team {
+        let team = try await self.cluster.query(TeamQuery(name), deadline: deadline).found
+        guard let team, !team.isRemoved else { throw AccountError.noSuchTeam(name) }
         return team
     }
 
     /// Returns whether a user or team has this name.
-    package func isKnown(_ name: UserName, deadline: Instant) async throws(AccountError) -> Bool {
+    package func isKnown(_ name: UserName, deadline: Instant) async throws -> Bool {
         if try await self.exists(name, deadline: deadline) { return true }
-        do throws(AccountError) {
+        do {
             _ = try await self.team(name, deadline: deadline)
             return true
-        } catch {
-            guard case .noSuchTeam = error else { throw error }
+        } catch AccountError.noSuchTeam {
             return false
         }
     }
@@ -41,15 +36,15 @@ extension Accounts {
     /// - Throws: `.nameTaken` or `.nameReserved` if the name isn't available.
     package func createTeam(
         _ name: UserName, quotaBytes: UInt64?, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
-        guard !UserName.reserved.contains(name.text) else { throw .nameReserved(name) }
+    ) async throws {
+        guard !UserName.reserved.contains(name.text) else { throw AccountError.nameReserved(name) }
         try await self.withNewKey(for: name.drive, deadline: deadline) {
-            (key) async throws(AccountError) in
+            key in
             let create = CreateTeam(name, wrappedKey: key, quotaBytes: quotaBytes)
             switch try await self.submit(create, by: credential, deadline: deadline) {
             case .teamCreated: return true
-            case .nameTaken: throw .nameTaken(name)
-            case .limitReached: throw .masterKeyRotating
+            case .nameTaken: throw AccountError.nameTaken(name)
+            case .limitReached: throw AccountError.masterKeyRotating
             case .wrongMasterKey: return false
             }
         }
@@ -60,10 +55,10 @@ extension Accounts {
     /// - Throws: `.noSuchTeam`.
     package func renameTeam(
         _ name: UserName, to displayName: String, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         let rename = RenameTeam(name, to: displayName)
         guard try await self.submit(rename, by: credential, deadline: deadline) == .teamRenamed
-        else { throw .noSuchTeam(name) }
+        else { throw AccountError.noSuchTeam(name) }
     }
 
     /// Creates an additional drive for a team.
@@ -72,18 +67,18 @@ extension Accounts {
     package func createDrive(
         _ drive: BucketName, of team: UserName, quotaBytes: UInt64?, by credential: Credential,
         deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         guard let name = UserName(drive.text), !UserName.reserved.contains(drive.text) else {
-            throw .driveNameTaken(drive)
+            throw AccountError.driveNameTaken(drive)
         }
         _ = try await self.team(team, deadline: deadline)
         try await self.withNewKey(for: name.drive, deadline: deadline) {
-            (key) async throws(AccountError) in
+            key in
             let create = CreateDrive(drive, of: team, wrappedKey: key, quotaBytes: quotaBytes)
             switch try await self.submit(create, by: credential, deadline: deadline) {
             case .driveCreated: return true
-            case .nameTaken: throw .driveNameTaken(drive)
-            case .limitReached: throw .masterKeyRotating
+            case .nameTaken: throw AccountError.driveNameTaken(drive)
+            case .limitReached: throw AccountError.masterKeyRotating
             case .wrongMasterKey: return false
             }
         }
@@ -93,15 +88,13 @@ extension Accounts {
     /// the master key changed.
     private func withNewKey(
         for drive: BucketName, deadline: Instant,
-        _ use: (_ wrappedKey: [UInt8]) async throws(AccountError) -> Bool
-    ) async throws(AccountError) {
+        _ use: (_ wrappedKey: [UInt8]) async throws -> Bool
+    ) async throws {
         for _ in 0..<Self.wrappingAttempts {
-            let key = try await self.mappingErrors { () async throws(ClusterError) in
-                try await self.cluster.generateBucketKey(for: drive, deadline: deadline)
-            }
+            let key = try await self.cluster.generateBucketKey(for: drive, deadline: deadline)
             if try await use(key.bytes) { return }
         }
-        throw .masterKeyRotating
+        throw AccountError.masterKeyRotating
     }
 
     /// Sets a user's role in a team, or removes the user if `role` is `nil`.
@@ -113,10 +106,10 @@ extension Accounts {
     package func setRole(
         _ role: DriveRole?, of user: UserName, in team: UserName, by credential: Credential,
         deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         if role != nil {
             guard try await self.exists(user, deadline: deadline) else {
-                throw .noSuchUser(user)
+                throw AccountError.noSuchUser(user)
             }
             try await self.list(user, as: role, in: team, by: credential, deadline: deadline)
             let drives = try await self.drives(of: team, deadline: deadline)
@@ -128,8 +121,8 @@ extension Accounts {
         switch try await self.submit(set, by: credential, deadline: deadline) {
         case .membershipSet: break
         // A removed user may still be on the team's list.
-        case .noSuchUser: if role != nil { throw .noSuchUser(user) }
-        case .limitReached: throw .tooManyMembers
+        case .noSuchUser: if role != nil { throw AccountError.noSuchUser(user) }
+        case .limitReached: throw AccountError.tooManyMembers
         }
         if role ?? .viewer < .editor {
             await self.revokeLocks(of: user, through: [team], deadline: deadline)
@@ -142,12 +135,12 @@ extension Accounts {
     private func list(
         _ user: UserName, as role: DriveRole?, in team: UserName, by credential: Credential,
         deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         let list = SetTeamMember(user, as: role, in: team)
         switch try await self.submit(list, by: credential, deadline: deadline) {
         case .teamMemberSet: return
-        case .noSuchTeam: throw .noSuchTeam(team)
-        case .limitReached: throw .tooManyMembers
+        case .noSuchTeam: throw AccountError.noSuchTeam(team)
+        case .limitReached: throw AccountError.tooManyMembers
         }
     }
 
@@ -157,9 +150,9 @@ extension Accounts {
     /// - Throws: `.noSuchTeam` if the team or the heir doesn't exist.
     package func removeTeam(
         _ name: UserName, heir: UserName?, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         if let heir {
-            guard heir != name else { throw .heirIsSame(name) }
+            guard heir != name else { throw AccountError.heirIsSame(name) }
             if !(try await self.exists(heir, deadline: deadline)) {
                 _ = try await self.team(heir, deadline: deadline)
             }
@@ -180,6 +173,6 @@ extension Accounts {
         guard
             try await self.submit(RemoveTeam(name), by: credential, deadline: deadline)
                 == .teamRemoved
-        else { throw .noSuchTeam(name) }
+        else { throw AccountError.noSuchTeam(name) }
     }
 }

@@ -11,12 +11,8 @@ extension Accounts {
         self.environment.randomBytes(TOTP.secretBytes)
     }
 
-    package func hasTwoFactor(
-        _ user: UserName, deadline: Instant
-    ) async throws(AccountError) -> Bool {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.query(TwoFactorQuery(of: user), deadline: deadline).found
-        } != nil
+    package func hasTwoFactor(_ user: UserName, deadline: Instant) async throws -> Bool {
+        try await self.cluster.query(TwoFactorQuery(of: user), deadline: deadline).found != nil
     }
 
     /// Turns on two-factor authentication, and returns single-use recovery codes.
@@ -26,31 +22,29 @@ extension Accounts {
     package func setTwoFactor(
         _ secret: [UInt8], code: String, of user: UserName, by credential: Credential,
         deadline: Instant
-    ) async throws(AccountError) -> [String] {
+    ) async throws -> [String] {
         let now = self.environment.wallClock
         guard secret.count == TOTP.secretBytes,
             let step = TOTP(secret: secret).step(of: code, at: now)
-        else { throw .wrongCode }
+        else { throw AccountError.wrongCode }
         let recovery = (0..<Self.recoveryCodes).map { _ in
             Base32.encode(self.environment.randomBytes(Self.recoveryCodeBytes)).lowercased()
         }
         for _ in 0..<Self.wrappingAttempts {
-            let made = try await self.mappingErrors { () async throws(ClusterError) in
-                try await self.cluster.generate(
-                    .existing(.twoFactor(user), secret: secret), deadline: deadline)
-            }
+            let made = try await self.cluster.generate(
+                .existing(.twoFactor(user), secret: secret), deadline: deadline)
             let factor = TwoFactor(
                 wrappedSecret: made.wrapped, recoveryCodes: recovery.map { TokenHash(of: $0) },
                 lastStep: step)
             let set = SetTwoFactor(factor, of: user)
             switch try await self.submit(set, by: credential, deadline: deadline) {
             case .twoFactorSet: return recovery
-            case .noSuchUser: throw .noSuchUser(user)
+            case .noSuchUser: throw AccountError.noSuchUser(user)
             case .wrongMasterKey: continue
-            case .limitReached: throw .masterKeyRotating
+            case .limitReached: throw AccountError.masterKeyRotating
             }
         }
-        throw .masterKeyRotating
+        throw AccountError.masterKeyRotating
     }
 
     private static let recoveryCodes = 10
@@ -62,14 +56,16 @@ extension Accounts {
     /// - Throws: `.noSuchUser`.
     package func removeTwoFactor(
         of user: UserName, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
-        guard try await self.exists(user, deadline: deadline) else { throw .noSuchUser(user) }
+    ) async throws {
+        guard try await self.exists(user, deadline: deadline) else {
+            throw AccountError.noSuchUser(user)
+        }
         try await self.audit(
             .twoFactorChanged, name: user.text, [.twoFactor: "off"], in: [user.drive],
             deadline: deadline)
         let set = SetTwoFactor(nil, of: user)
         guard try await self.submit(set, by: credential, deadline: deadline) == .twoFactorSet else {
-            throw .noSuchUser(user)
+            throw AccountError.noSuchUser(user)
         }
     }
 }

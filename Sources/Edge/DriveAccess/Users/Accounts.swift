@@ -8,7 +8,7 @@ import Primitives
 /// Manages users, teams and their credentials, for both the command line and the files API.
 ///
 /// Methods throw `AccountError.forbidden` if the credential doesn't allow the change, and
-/// `AccountError.cluster` if metadata is unavailable.
+/// a `ClusterError` if metadata is unavailable.
 package struct Accounts: Sendable {
     /// What authorizes a change.
     package enum Credential: Sendable {
@@ -43,28 +43,20 @@ package struct Accounts: Sendable {
 
     func submit<C: Command>(
         _ command: C, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) -> C.Outcome {
-        do throws(ClusterError) {
-            switch credential {
-            case .clusterOperator:
-                return try await self.cluster.submitWithoutSession(command, deadline: deadline)
-            case .signedInUser(let secret):
-                let outcome = try await self.cluster.submit(
-                    command, with: secret, deadline: deadline
-                ) { [lease] () throws(ClusterError) in try lease?.requireClient() }
-                if let outcome {
-                    self.lease?.noteWrite()
-                    return outcome
-                }
+    ) async throws -> C.Outcome {
+        switch credential {
+        case .clusterOperator:
+            return try await self.cluster.submitWithoutSession(command, deadline: deadline)
+        case .signedInUser(let secret):
+            let outcome = try await self.cluster.submit(
+                command, with: secret, deadline: deadline
+            ) { [lease] () throws(ClusterError) in try lease?.requireClient() }
+            if let outcome {
+                self.lease?.noteWrite()
+                return outcome
             }
-        } catch { throw .cluster(error) }
-        throw .forbidden
-    }
-
-    func mappingErrors<Value>(
-        _ work: () async throws(ClusterError) -> Value
-    ) async throws(AccountError) -> Value {
-        do throws(ClusterError) { return try await work() } catch { throw .cluster(error) }
+        }
+        throw AccountError.forbidden
     }
 
     /// Writes an entry to the audit log of each drive, and waits until all are committed.
@@ -74,32 +66,27 @@ package struct Accounts: Sendable {
     func audit(
         _ action: AuditAction, name: String, _ details: AuditDetails = [:], in drives: [BucketName],
         deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         guard let user, let origin else { return }
         let entry = AuditEntry(
             action, by: user, from: origin, at: self.environment.wallClock, name: name,
             details: details)
         for drive in drives {
-            _ = try await self.mappingErrors { () async throws(ClusterError) in
-                try await self.cluster.submit(RecordAudit([entry], in: drive), deadline: deadline)
-            }
+            _ = try await self.cluster.submit(RecordAudit([entry], in: drive), deadline: deadline)
         }
     }
 
     /// Returns the drives that a user or team owns, including transferred ones.
-    func drives(of owner: UserName, deadline: Instant) async throws(AccountError) -> [BucketName] {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.buckets(of: owner.owner, deadline: deadline)
-        }.filter(\.isDrive).map(\.name)
+    func drives(of owner: UserName, deadline: Instant) async throws -> [BucketName] {
+        try await self.cluster.buckets(of: owner.owner, deadline: deadline).filter(\.isDrive).map(
+            \.name)
     }
 
     // MARK: Users
 
     /// Returns all users that weren't removed, sorted by name.
-    package func users(deadline: Instant) async throws(AccountError) -> [ListedUser] {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.users(deadline: deadline).filter { !$0.user.isRemoved }
-        }
+    package func users(deadline: Instant) async throws -> [ListedUser] {
+        try await self.cluster.users(deadline: deadline).filter { !$0.user.isRemoved }
     }
 
     /// The parameters of a user to create.
@@ -125,24 +112,22 @@ package struct Accounts: Sendable {
     ///   `.badEmail` or `.emailTaken`.
     package func create(
         _ user: NewUser, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         let name = user.name
-        guard !UserName.reserved.contains(name.text) else { throw .nameReserved(name) }
+        guard !UserName.reserved.contains(name.text) else { throw AccountError.nameReserved(name) }
         if !user.adoptsOwner {
-            let keys = try await self.mappingErrors { () async throws(ClusterError) in
-                try await self.cluster.accessKeys(deadline: deadline)
-            }
+            let keys = try await self.cluster.accessKeys(deadline: deadline)
             // Such a key would have access to the new drive.
-            guard !keys.contains(where: { $0.owner == name.owner }) else { throw .nameTaken(name) }
+            guard !keys.contains(where: { $0.owner == name.owner }) else {
+                throw AccountError.nameTaken(name)
+            }
         }
         // Claimed first, so that an address in use doesn't leave a user without a profile.
         try await self.claimEmail(in: user.changes, for: name, by: credential, deadline: deadline)
         var record: PasswordRecord?
         if let password = user.password { record = try await self.record(of: password) }
         for _ in 0..<Self.wrappingAttempts {
-            let key = try await self.mappingErrors { () async throws(ClusterError) in
-                try await self.cluster.generateBucketKey(for: name.drive, deadline: deadline)
-            }
+            let key = try await self.cluster.generateBucketKey(for: name.drive, deadline: deadline)
             let create = CreateUser(
                 name: name, isAdministrator: user.isAdministrator, password: record,
                 wrappedKey: key.bytes, quotaBytes: user.quotaBytes)
@@ -150,12 +135,12 @@ package struct Accounts: Sendable {
             case .userCreated:
                 guard user.changes != UserChanges() else { return }
                 return try await self.change(name, user.changes, by: credential, deadline: deadline)
-            case .nameTaken: throw .nameTaken(name)
-            case .limitReached: throw .masterKeyRotating
+            case .nameTaken: throw AccountError.nameTaken(name)
+            case .limitReached: throw AccountError.masterKeyRotating
             case .wrongMasterKey: continue
             }
         }
-        throw .masterKeyRotating
+        throw AccountError.masterKeyRotating
     }
 
     /// Changes a user's profile, permissions or status.
@@ -164,8 +149,10 @@ package struct Accounts: Sendable {
     ///   administrator would be left.
     package func change(
         _ name: UserName, _ changes: UserChanges, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
-        guard try await self.exists(name, deadline: deadline) else { throw .noSuchUser(name) }
+    ) async throws {
+        guard try await self.exists(name, deadline: deadline) else {
+            throw AccountError.noSuchUser(name)
+        }
         if changes.isAdministrator == false || changes.isDisabled == true {
             try await self.requireOtherAdministrator(name, deadline: deadline)
         }
@@ -173,7 +160,7 @@ package struct Accounts: Sendable {
         let change = ChangeUser(name, changes)
         guard try await self.submit(change, by: credential, deadline: deadline) == .userChanged
         else {
-            throw .noSuchUser(name)
+            throw AccountError.noSuchUser(name)
         }
         if changes.isDisabled == true { await self.revokeLocks(of: name, deadline: deadline) }
     }
@@ -181,33 +168,28 @@ package struct Accounts: Sendable {
     /// Claims the email address that the changes confirm, if any.
     private func claimEmail(
         in changes: UserChanges, for name: UserName, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         guard changes.confirmsEmail, let email = changes.email, !email.isEmpty else { return }
-        guard let address = EmailAddress(email) else { throw .badEmail }
-        let claimant = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.query(EmailClaimQuery(address), deadline: deadline).found
-        }
+        guard let address = EmailAddress(email) else { throw AccountError.badEmail }
+        let claimant = try await self.cluster.query(EmailClaimQuery(address), deadline: deadline)
+            .found
         guard claimant != name else { return }
         if let claimant {
-            let other = try await self.mappingErrors { () async throws(ClusterError) in
-                try await self.cluster.query(UserQuery(claimant), deadline: deadline).found
-            }
-            guard other?.confirmedEmail != address else { throw .emailTaken(address) }
+            let other = try await self.cluster.query(UserQuery(claimant), deadline: deadline).found
+            guard other?.confirmedEmail != address else { throw AccountError.emailTaken(address) }
         }
         let claim = ClaimEmail(address, for: name, replacing: claimant)
         guard try await self.submit(claim, by: credential, deadline: deadline) == .emailClaimed
-        else { throw .emailTaken(address) }
+        else { throw AccountError.emailTaken(address) }
     }
 
-    package func policy(deadline: Instant) async throws(AccountError) -> AccountPolicy {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.accountPolicy(deadline: deadline)
-        }
+    package func policy(deadline: Instant) async throws -> AccountPolicy {
+        try await self.cluster.accountPolicy(deadline: deadline)
     }
 
     package func changePolicy(
         _ change: ChangeAccountPolicy, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         _ = try await self.submit(change, by: credential, deadline: deadline)
     }
 
@@ -216,12 +198,11 @@ package struct Accounts: Sendable {
     /// - Throws: `.noSuchUser`.
     package func setQuota(
         _ quotaBytes: UInt64?, of name: UserName, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
-        do throws(AccountError) {
+    ) async throws {
+        do {
             try await self.setQuota(quotaBytes, of: name.drive, by: credential, deadline: deadline)
-        } catch {
-            guard case .noSuchDrive = error else { throw error }
-            throw .noSuchUser(name)
+        } catch AccountError.noSuchDrive {
+            throw AccountError.noSuchUser(name)
         }
     }
 
@@ -230,10 +211,10 @@ package struct Accounts: Sendable {
     /// - Throws: `.noSuchDrive`.
     package func setQuota(
         _ quotaBytes: UInt64?, of drive: BucketName, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         let set = SetQuota(quotaBytes, of: drive)
         guard try await self.submit(set, by: credential, deadline: deadline) == .quotaSet else {
-            throw .noSuchDrive(drive)
+            throw AccountError.noSuchDrive(drive)
         }
     }
 
@@ -244,18 +225,18 @@ package struct Accounts: Sendable {
     /// - Throws: `.noSuchUser` if the user or the heir doesn't exist, or `.lastAdministrator`.
     package func remove(
         _ name: UserName, heir: UserName?, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         if let heir {
-            guard heir != name else { throw .heirIsSame(name) }
+            guard heir != name else { throw AccountError.heirIsSame(name) }
             guard try await self.isKnown(heir, deadline: deadline) else {
-                throw .noSuchUser(heir)
+                throw AccountError.noSuchUser(heir)
             }
         }
-        guard try await self.exists(name, deadline: deadline) else { throw .noSuchUser(name) }
-        try await self.requireOtherAdministrator(name, deadline: deadline)
-        let user = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.query(UserQuery(name), deadline: deadline).found
+        guard try await self.exists(name, deadline: deadline) else {
+            throw AccountError.noSuchUser(name)
         }
+        try await self.requireOtherAdministrator(name, deadline: deadline)
+        let user = try await self.cluster.query(UserQuery(name), deadline: deadline).found
         for membership in user?.teams ?? [] {
             try await self.setRole(
                 nil, of: name, in: membership.team, by: credential, deadline: deadline)
@@ -271,25 +252,21 @@ package struct Accounts: Sendable {
         let remove = RemoveUser(name, heir: heir)
         guard try await self.submit(remove, by: credential, deadline: deadline) == .userRemoved
         else {
-            throw .noSuchUser(name)
+            throw AccountError.noSuchUser(name)
         }
         await self.revokeLocks(of: name, deadline: deadline)
     }
 
     /// Throws if the user is the only enabled administrator.
-    private func requireOtherAdministrator(
-        _ name: UserName, deadline: Instant
-    ) async throws(AccountError) {
+    private func requireOtherAdministrator(_ name: UserName, deadline: Instant) async throws {
         let administrators = try await self.users(deadline: deadline).map(\.user)
             .filter { $0.isAdministrator && !$0.isDisabled }.map(\.name)
-        guard administrators != [name] else { throw .lastAdministrator(name) }
+        guard administrators != [name] else { throw AccountError.lastAdministrator(name) }
     }
 
     /// Returns whether a user exists and wasn't removed.
-    package func exists(_ name: UserName, deadline: Instant) async throws(AccountError) -> Bool {
-        let user = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.query(UserQuery(name), deadline: deadline).found
-        }
+    package func exists(_ name: UserName, deadline: Instant) async throws -> Bool {
+        let user = try await self.cluster.query(UserQuery(name), deadline: deadline).found
         return user.map { !$0.isRemoved } ?? false
     }
 
@@ -333,11 +310,13 @@ package struct Accounts: Sendable {
     /// - Throws: `.noSuchUser` or `.badPassword`.
     package func setPassword(
         _ password: String, of name: UserName, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) {
-        guard try await self.exists(name, deadline: deadline) else { throw .noSuchUser(name) }
+    ) async throws {
+        guard try await self.exists(name, deadline: deadline) else {
+            throw AccountError.noSuchUser(name)
+        }
         let set = SetPassword(try await self.record(of: password), of: name)
         guard try await self.submit(set, by: credential, deadline: deadline) == .passwordSet else {
-            throw .noSuchUser(name)
+            throw AccountError.noSuchUser(name)
         }
         // The operator resets passwords for users who are locked out, so turn off two-factor too.
         if case .clusterOperator = credential {
@@ -351,8 +330,10 @@ package struct Accounts: Sendable {
     /// - Throws: `.noSuchUser`.
     package func invite(
         _ name: UserName, isReset: Bool = true, by credential: Credential, deadline: Instant
-    ) async throws(AccountError) -> BearerToken {
-        guard try await self.exists(name, deadline: deadline) else { throw .noSuchUser(name) }
+    ) async throws -> BearerToken {
+        guard try await self.exists(name, deadline: deadline) else {
+            throw AccountError.noSuchUser(name)
+        }
         let secret = BearerToken(
             .invitation, in: name.slot,
             random: self.environment.randomBytes(BearerToken.randomBytes))
@@ -360,7 +341,7 @@ package struct Accounts: Sendable {
             name, token: TokenHash(of: secret.text), lifetimeSeconds: Self.invitationSeconds)
         guard try await self.submit(invite, by: credential, deadline: deadline) == .userInvited
         else {
-            throw .noSuchUser(name)
+            throw AccountError.noSuchUser(name)
         }
         // A new user has no password to reset.
         if isReset {
@@ -375,22 +356,24 @@ package struct Accounts: Sendable {
     /// - Throws: `.invitationExpired` if the token is invalid, or `.badPassword`.
     package func accept(
         invitation secret: String, of name: UserName, password: String, deadline: Instant
-    ) async throws(AccountError) {
+    ) async throws {
         let accept = AcceptInvitation(
             TokenHash(of: secret), of: name, password: try await self.record(of: password))
         let outcome: AcceptInvitation.Outcome
-        do throws(AccountError) {
+        do {
             outcome = try await self.submit(
                 accept, by: .signedInUser(secret: secret), deadline: deadline)
-        } catch { throw error == .forbidden ? .invitationExpired : error }
-        guard outcome == .passwordSet else { throw .invitationExpired }
+        } catch AccountError.forbidden { throw AccountError.invitationExpired }
+        guard outcome == .passwordSet else { throw AccountError.invitationExpired }
     }
 
-    private func record(of password: String) async throws(AccountError) -> PasswordRecord {
-        guard Self.passwordBytes.contains(password.utf8.count) else { throw .badPassword }
+    private func record(of password: String) async throws -> PasswordRecord {
+        guard Self.passwordBytes.contains(password.utf8.count) else {
+            throw AccountError.badPassword
+        }
         guard let record = await self.passwords.record(of: password, from: self.origin?.address)
         else {
-            throw .cluster(.unavailable("too many passwords are being hashed"))
+            throw ClusterError.unavailable("too many passwords are being hashed")
         }
         return record
     }

@@ -58,9 +58,9 @@ enum ArchiveOperations {
     static func put(_ request: FilesRequest) async throws {
         let file = try FileReference(path: request.captures, field: "path")
         let subject = try request.subject
-        let drive = try request.drive(file.drive, requiring: .editor, on: file)
-        if let reason = try await drive.refusalOfUpload(to: file.path) {
-            throw await request.refusal(.refused(reason), as: .editor, on: [file])
+        let drive = try request.drive(file.drive)
+        try await request.perform(as: .editor, on: file) {
+            if let reason = try await drive.refusalOfUpload(to: file.path) { throw reason }
         }
         request.drives.requireWritePermission(at: file.path, in: file.drive, for: subject)
         let body = ExchangeBody(request.exchange)
@@ -68,7 +68,7 @@ enum ArchiveOperations {
             into: file.path, of: file.drive, by: subject, request.drives,
             on: request.exchange.loop
         ).run(body)
-        if error == .body(.revoked) { throw Refusal(of: BodyError.revoked) }
+        if error == .body(.revoked) { throw BodyError.revoked }
         if let error, report.files == 0, report.folders == 0 {
             switch error {
             case .body(let error): throw body.refusal ?? Refusal(of: error)

@@ -14,7 +14,7 @@ struct BatchOperations: Sendable {
     private static let timeout: Duration = .seconds(30)
 
     /// The members of a change's result.
-    private typealias Outcome = Result<[Member], DriveError>
+    private typealias Outcome = Result<[Member], any Error>
 
     private let drives: DriveAccess
     private let subject: Subject
@@ -35,9 +35,9 @@ struct BatchOperations: Sendable {
         }
         var outcomes = await batch.perform(changes)[...]
         let results = parsed.map { change -> JSONValue in
-            switch change.flatMap({ _ in outcomes.removeFirst().mapError(\.refusal) }) {
+            switch change.flatMap({ _ in outcomes.removeFirst() }) {
             case .success(let members): .object(members)
-            case .failure(let refusal): ["problem": refusal.problem(request.exchange.id)]
+            case .failure(let error): ["problem": Refusal(of: error).problem(request.exchange.id)]
             }
         }
         await request.respond(.ok, ["results": .array(results)])
@@ -46,14 +46,14 @@ struct BatchOperations: Sendable {
     /// Reads the body. An invalid name fails only its own change, since names come from users.
     private static func changes(
         of request: FilesRequest
-    ) async throws -> [Result<BatchChange, Refusal>] {
+    ) async throws -> [Result<BatchChange, any Error>] {
         let body = try await BatchBody(of: request)
         let document = body.document
         guard let values = try document.list("changes", limit: Self.maxChanges) else {
             throw Refusal.invalid("changes", "changes is missing")
         }
         let life = try document.text("life")
-        var changes: [Result<BatchChange, Refusal>] = []
+        var changes: [Result<BatchChange, any Error>] = []
         var sizes: [Int] = []
         var checkedDrive: BucketName?
         for value in values {
@@ -70,11 +70,10 @@ struct BatchOperations: Sendable {
                 checkedDrive = change.drive
                 changes.append(.success(change))
             } catch {
-                let refusal = Refusal(of: error)
-                guard let field = refusal.field, ["name", "path"].contains(field),
+                guard let field = Refusal(of: error).field, ["name", "path"].contains(field),
                     try member.text(field) != nil
                 else { throw error }
-                changes.append(.failure(refusal))
+                changes.append(.failure(error))
             }
         }
         return zip(changes, try body.contents(ofSizes: sizes)).map { parsed, content in
@@ -118,11 +117,11 @@ struct BatchOperations: Sendable {
 
     private func perform(run changes: [BatchChange]) async -> [Outcome] {
         if changes[0].verb == .put { return await self.put(changes, in: changes[0].drive) }
-        let places: [Result<LocatedItem, DriveError>]
+        let places: [Result<LocatedItem, any Error>]
         if changes[0].verb == .restore {
             places = await self.restore(changes.map { DriveItem($0.path.start, in: $0.drive) })
         } else {
-            places = await DriveAccess.concurrently(changes) { (change) async throws(DriveError) in
+            places = await DriveAccess.concurrently(changes) { change in
                 try await self.perform(change)
             }
         }
@@ -165,7 +164,7 @@ struct BatchOperations: Sendable {
         }
     }
 
-    private func restore(_ items: [DriveItem]) async -> [Result<LocatedItem, DriveError>] {
+    private func restore(_ items: [DriveItem]) async -> [Result<LocatedItem, any Error>] {
         var results = await self.drives.find(items, for: self.subject, deadline: self.deadline)
         var indices: [Int] = []
         var found: [(place: LocatedItem, drive: BucketName)] = []
@@ -179,7 +178,7 @@ struct BatchOperations: Sendable {
         return results
     }
 
-    private func perform(_ change: BatchChange) async throws(DriveError) -> LocatedItem {
+    private func perform(_ change: BatchChange) async throws -> LocatedItem {
         let (path, precondition) = (change.path, change.precondition)
         let drive = self.drives.drive(change.drive, for: self.subject, deadline: self.deadline)
         switch change.verb {
@@ -193,13 +192,11 @@ struct BatchOperations: Sendable {
                 path, to: change.target, replaces: change.replaces, precondition: precondition)
         case .copy:
             let needsFreeName = precondition == .none && !change.replaces
-            do throws(DriveError) {
+            do {
                 return try await drive.copyFile(
                     path, version: change.version, to: change.target, details: change.details,
                     precondition: needsFreeName ? .absent : precondition)
-            } catch {
-                throw needsFreeName && error == .refused(.changed) ? .refused(.nameTaken) : error
-            }
+            } catch DriveRefusal.changed where needsFreeName { throw DriveRefusal.nameTaken }
         case .delete: return try await drive.delete(path, precondition: precondition)
         case .purge: return try await drive.purge(path.start)
         }

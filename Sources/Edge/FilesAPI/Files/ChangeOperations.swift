@@ -56,7 +56,7 @@ enum ChangeOperations {
         let latest = ItemChangesQuery(
             below: folder.path, since: VersionID(rawValue: .max), in: folder.drive, for: subject)
         guard let found = try await self.changes(latest, request) else {
-            throw Refusal(of: DriveError.refused(.noSuchDrive))
+            throw Refusal(of: DriveRefusal.noSuchDrive)
         }
         await self.respond(
             found, in: folder.drive, ChangeCursor(after: found), isReset: text != nil, request)
@@ -79,9 +79,9 @@ enum ChangeOperations {
         _ query: ItemChangesQuery, _ request: FilesRequest
     ) async throws -> ItemChanges? {
         let deadline = request.exchange.loop.now + .seconds(10)
-        do throws {
+        do {
             return try await request.drives.query(query, deadline: deadline)
-        } catch DriveError.refused(.noSuchDrive) {
+        } catch DriveRefusal.noSuchDrive {
             return nil
         }
     }
@@ -99,12 +99,12 @@ enum ChangeOperations {
         // The user's own drive reports the revocation of their credentials.
         watch = try await watchers.watch([folder.drive, subject.user.drive], deadline: deadline)
         let found: FoundItem
-        do throws(DriveError) {
+        do {
             found = try await request.drives.find(
                 folder.path, in: folder.drive, for: subject, deadline: deadline)
         } catch {
             watchers.end(watch)
-            if case .refused = error { return false }
+            if error is DriveRefusal { return false }
             throw error
         }
         if found.item.change == change, request.hold(watch, seconds: seconds) { return true }

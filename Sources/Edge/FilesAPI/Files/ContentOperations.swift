@@ -62,7 +62,7 @@ enum ContentOperations {
         }
         let body = ExchangeBody(request.exchange)
         let stored: LocatedItem
-        do throws(DriveError) {
+        do {
             stored = try await request.drives.store(
                 body, upload, on: request.exchange.loop, deadline: request.deadline)
         } catch {

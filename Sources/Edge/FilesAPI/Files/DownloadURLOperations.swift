@@ -45,7 +45,7 @@ enum DownloadURLOperations {
         try await request.checkLife(try document.text("life"), of: drive)
         let (drives, subject, deadline) = (request.drives, try request.subject, request.deadline)
         let results = await DriveAccess.concurrently(wanted, limit: Self.maxConcurrentLookups) {
-            (wanted) async throws(DriveError) in
+            wanted in
             try await Self.find(wanted, for: subject, drives, deadline)
         }
         var targets: [DriveURLs.Target] = []
@@ -63,7 +63,8 @@ enum DownloadURLOperations {
                     Member("expires_at", .text(expiry)),
                 ]
                 return .object(urls + found.members)
-            case .failure(let error): return ["problem": error.refusal.problem(request.exchange.id)]
+            case .failure(let error):
+                return ["problem": Refusal(of: error).problem(request.exchange.id)]
             }
         }
         await request.respond(.ok, ["files": .array(files)])
@@ -124,14 +125,14 @@ enum DownloadURLOperations {
 
     private static func find(
         _ wanted: Wanted, for subject: Subject, _ drives: DriveAccess, _ deadline: Instant
-    ) async throws(DriveError) -> Found {
+    ) async throws -> Found {
         let drive = wanted.file.drive
         // Only the head of an old version isn't part of its item.
         let found = try await drives.find(
             wanted.file.path, version: wanted.version, in: drive, for: subject,
             withBytes: wanted.version != nil, deadline: deadline)
-        guard found.place.isPresent else { throw .refused(.noSuchItem) }
-        guard let latest = found.item.file else { throw .refused(.wrongKind) }
+        guard found.place.isPresent else { throw DriveRefusal.noSuchItem }
+        guard let latest = found.item.file else { throw DriveRefusal.wrongKind }
         let head = found.object?.head ?? latest.head
         let details = head.version == latest.head.version ? latest.details : FileDetails()
         func hash(_ bytes: [UInt8]?) -> JSONValue {

@@ -24,10 +24,10 @@ extension FilesRequest {
     /// Throws 409 unless `life` is `nil` or the drive's. It needs only the edge's cached bucket.
     func checkLife(_ life: String?, of drive: BucketName) async throws {
         guard let life else { return }
-        do throws {
+        do {
             let created = try await self.drives.open(drive, deadline: self.deadline).bucket.created
             if DriveLife.token(created: created) == life { return }
-        } catch DriveError.refused {
+        } catch is DriveRefusal {
             // A missing drive gets the same answer, which hides whether it exists.
         }
         throw DriveLife.refusal

@@ -36,10 +36,10 @@ enum DriveOperations {
         let subject = try request.subject
         var documents: [JSONValue] = []
         for drive in try await self.drives(request) {
-            do throws {
+            do {
                 let handle = request.drives.drive(drive, for: subject, deadline: request.deadline)
                 documents.append(self.describe(try await handle.usage(), drive))
-            } catch DriveError.refused {
+            } catch is DriveRefusal {
                 // The user may have just lost access, or may see only part of the drive.
             }
         }

@@ -17,8 +17,8 @@ enum FavoriteOperations {
             switch result {
             case .success(let place):
                 if place.isPresent { files.append(FileDocument.make(place, in: item.drive)) }
-            case .failure(.refused): continue
-            case .failure(.access): unavailable.insert(item.drive)
+            case .failure(is DriveRefusal): continue
+            case .failure: unavailable.insert(item.drive)
             }
         }
         await request.respond(

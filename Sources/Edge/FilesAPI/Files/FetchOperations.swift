@@ -40,7 +40,9 @@ enum FetchOperations {
                     ]
                     piece += line.line
                 case .failure(let error):
-                    let line: JSONValue = ["problem": error.refusal.problem(request.exchange.id)]
+                    let line: JSONValue = [
+                        "problem": Refusal(of: error).problem(request.exchange.id)
+                    ]
                     piece += line.line
                 }
             }

@@ -108,8 +108,10 @@ enum FileOperations {
     static func createFolder(_ request: FilesRequest) async throws {
         let document = try await request.document()
         let target = try FileReference(target: document)
-        let folder = try await request.drive(target.drive, requiring: .editor, on: target)
-            .createFolder(target.path, createsParents: try document.flag("parents"))
+        let folder = try await request.perform(as: .editor, on: target) {
+            try await request.drive(target.drive).createFolder(
+                target.path, createsParents: try document.flag("parents"))
+        }
         await self.respond(.created, folder, in: target.drive, request)
     }
 
@@ -131,10 +133,11 @@ enum FileOperations {
         guard target.drive == source.drive else {
             return try await self.move(source, item, to: target, document, request)
         }
-        let drive = try request.drive(source.drive, requiring: .editor, on: source, target)
-        let moved = try await drive.move(
-            source.path, to: target.path, createsParents: try document.flag("parents"),
-            replaces: try document.flag("replace"), precondition: try request.precondition())
+        let moved = try await request.perform(as: .editor, on: source, target) {
+            try await request.drive(source.drive).move(
+                source.path, to: target.path, createsParents: try document.flag("parents"),
+                replaces: try document.flag("replace"), precondition: try request.precondition())
+        }
         await self.respond(.ok, moved, in: source.drive, request)
     }
 
@@ -147,12 +150,12 @@ enum FileOperations {
         let subject = try request.subject
         let folder = FileReference(source.drive, ItemPath(from: item.folder))
         try await request.perform(as: .editor, on: folder) {
-            do throws(DriveError) {
+            do {
                 let found = try await request.drives.find(
                     folder.path, in: folder.drive, for: subject, deadline: request.deadline
                 )
-                guard found.role >= .editor else { throw .refused(.forbidden) }
-            } catch { throw error == .refused(.noSuchItem) ? .refused(.forbidden) : error }
+                guard found.role >= .editor else { throw DriveRefusal.forbidden }
+            } catch DriveRefusal.noSuchItem { throw DriveRefusal.forbidden }
         }
         guard try request.precondition().holds(for: item) else {
             throw Refusal(of: DriveRefusal.changed)
@@ -164,11 +167,11 @@ enum FileOperations {
         }
         let wanted = try self.copy(source, to: target, document, replacing: .none, request)
         let moved: LocatedItem
-        do throws(DriveError) {
+        do {
             moved = try await request.drives.move(
                 wanted, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
         } catch {
-            guard error != .refused(.changed) else {
+            guard error as? DriveRefusal != .changed else {
                 throw Refusal(
                     .conflict, code: "changed-meanwhile",
                     "The item changed during the move, so it wasn't removed. Try again")
@@ -194,12 +197,11 @@ enum FileOperations {
         let wanted = try self.copy(
             source, to: target, document, replacing: try request.precondition(), request)
         let copy = try await request.perform(as: .editor, on: target) {
-            do throws(DriveError) {
+            do {
                 return try await request.drives.copy(
                     wanted, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
-            } catch {
-                throw wanted.precondition == .absent && error == .refused(.changed)
-                    ? .refused(.nameTaken) : error
+            } catch DriveRefusal.changed where wanted.precondition == .absent {
+                throw DriveRefusal.nameTaken
             }
         }
         await self.respond(.created, copy, in: target.drive, request)
@@ -220,8 +222,10 @@ enum FileOperations {
 
     static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
-        let deleted = try await request.drive(file.drive, requiring: .editor, on: file)
-            .delete(file.path, precondition: try request.precondition())
+        let deleted = try await request.perform(as: .editor, on: file) {
+            try await request.drive(file.drive).delete(
+                file.path, precondition: try request.precondition())
+        }
         await self.respond(.ok, deleted, in: file.drive, request)
     }
 }

@@ -38,8 +38,9 @@ enum LockOperations {
         guard let token = LockToken(request.captures[1]) else {
             throw Refusal.invalid("lock_id", "lock_id is not a valid lock ID")
         }
-        try await request.drive(file.drive, requiring: .manager, on: file)
-            .unlock(file.path, token: token)
+        try await request.perform(as: .manager, on: file) {
+            try await request.drive(file.drive).unlock(file.path, token: token)
+        }
         await request.respond(.noContent)
     }
 }

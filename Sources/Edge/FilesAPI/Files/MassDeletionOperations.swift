@@ -12,11 +12,11 @@ enum MassDeletionOperations {
         let (subject, deadline) = (try request.subject, request.deadline)
         var documents: [JSONValue] = []
         for drive in try await DriveOperations.drives(request) {
-            do throws {
+            do {
                 documents += try await request.drives.massDeletions(
                     in: drive, for: subject, deadline: deadline
                 ).map { self.describe($0, in: drive) }
-            } catch DriveError.refused {
+            } catch is DriveRefusal {
                 // The user may have just lost access.
             }
         }
@@ -41,11 +41,11 @@ enum MassDeletionOperations {
         let until = try self.time("until", document)
         let subject = try request.subject
         var (restored, failed, isTruncated) = (0, 0, false)
-        do throws {
+        do {
             (restored, failed, isTruncated) = try await request.drives.restoreAll(
                 in: drive, since: since, until: until, by: subject,
                 stepTimeout: .seconds(30))
-        } catch DriveError.refused(.noSuchDrive) {
+        } catch DriveRefusal.noSuchDrive {
             // A missing drive must look like one that the user can't see, whose trash appears
             // empty.
         }

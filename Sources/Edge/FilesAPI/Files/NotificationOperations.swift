@@ -226,7 +226,7 @@ private final class ChangeView {
         var changes: [Change] = []
         for place in places {
             let item = place.item
-            do throws {
+            do {
                 let found = try await request.drives.find(
                     ItemPath(from: item.number), in: item.drive, for: subject,
                     deadline: request.exchange.loop.now + Self.stepTimeout)
@@ -234,7 +234,7 @@ private final class ChangeView {
                     Change(
                         place: place, change: found.item.change,
                         name: found.place.isPresent ? found.item.name : nil))
-            } catch DriveError.refused {
+            } catch is DriveRefusal {
                 // The item was deleted, or access was revoked.
             }
         }

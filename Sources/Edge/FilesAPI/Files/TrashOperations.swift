@@ -16,9 +16,9 @@ enum TrashOperations {
             of: drive, for: subject, after: after,
             limit: try request.number("limit", in: 1...CatalogLimits.listPage, default: 100))
         var page = TrashPage()
-        do throws {
+        do {
             page = try await request.query(query)
-        } catch DriveError.refused(.noSuchDrive) {
+        } catch DriveRefusal.noSuchDrive {
             // A missing drive must look like one that the user can't see, whose trash appears
             // empty.
         }
@@ -58,8 +58,9 @@ enum TrashOperations {
             }
             name = other
         }
-        let restored = try await request.drive(file.drive, requiring: .editor, on: file)
-            .restore(found.place, as: name)
+        let restored = try await request.perform(as: .editor, on: file) {
+            try await request.drive(file.drive).restore(found.place, as: name)
+        }
         await FileOperations.respond(.ok, restored, in: file.drive, request)
     }
 
@@ -74,7 +75,9 @@ enum TrashOperations {
 
     static func purge(_ request: FilesRequest) async throws {
         let file = try request.file
-        try await request.drive(file.drive, requiring: .manager, on: file).purge(file.path.start)
+        try await request.perform(as: .manager, on: file) {
+            try await request.drive(file.drive).purge(file.path.start)
+        }
         await request.respond(.noContent)
     }
 }

@@ -96,7 +96,7 @@ enum UploadOperations {
     ) async throws -> [FileUpload] {
         let deadline = request.deadline
         func unlessRefused<Value>(_ work: () async throws -> Value) async throws -> Value? {
-            do { return try await work() } catch DriveError.refused {
+            do { return try await work() } catch is DriveRefusal {
                 return nil
             }
         }

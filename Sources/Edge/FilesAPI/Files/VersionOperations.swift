@@ -54,9 +54,11 @@ enum VersionOperations {
     static func restore(_ request: FilesRequest) async throws {
         let file = try request.file
         let version = try self.id(request.captures[1])
-        let drive = try request.drive(file.drive, requiring: .editor, on: file)
-        let restored = try await drive.copyFile(
-            file.path, version: version, to: file.path, precondition: try request.precondition())
+        let restored = try await request.perform(as: .editor, on: file) {
+            try await request.drive(file.drive).copyFile(
+                file.path, version: version, to: file.path, precondition: try request.precondition()
+            )
+        }
         await FileOperations.respond(.ok, restored, in: file.drive, request)
     }
 }

@@ -60,11 +60,12 @@ enum GrantOperations {
         }
         let deadline = request.deadline
         let exists = try await request.accounts.isKnown(recipient, deadline: deadline)
-        guard exists else { throw Refusal(of: AccountError.noSuchUser(recipient)) }
-        let place = try await request.drive(file.drive, requiring: .manager, on: file)
-            .setRole(
+        guard exists else { throw AccountError.noSuchUser(recipient) }
+        let place = try await request.perform(as: .manager, on: file) {
+            try await request.drive(file.drive).setRole(
                 role, of: recipient, on: file.path,
                 expires: document.has("expires_at") ? NewSetting(expires) : nil)
+        }
         await FileOperations.respond(.created, place, in: file.drive, request)
     }
 
@@ -74,8 +75,9 @@ enum GrantOperations {
         guard let recipient = UserName(request.captures[1]) else {
             throw Refusal(.notFound, code: "no-such-user", "Invalid username")
         }
-        try await request.drive(file.drive, requiring: .manager, on: file)
-            .setRole(nil, of: recipient, on: file.path)
+        try await request.perform(as: .manager, on: file) {
+            try await request.drive(file.drive).setRole(nil, of: recipient, on: file.path)
+        }
         await request.respond(.noContent)
     }
 }

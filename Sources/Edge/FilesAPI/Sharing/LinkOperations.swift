@@ -33,7 +33,7 @@ enum LinkOperations {
             let role = try await drives.find(
                 file.path, in: file.drive, for: subject, deadline: deadline
             ).role
-            guard role >= .editor else { throw DriveError.refused(.forbidden) }
+            guard role >= .editor else { throw DriveRefusal.forbidden }
             let (count, links) = try await drives.nestedLinks(
                 below: DriveItem(file.path.start, in: file.drive), for: subject,
                 limit: Self.maxNestedLinks, deadline: deadline)

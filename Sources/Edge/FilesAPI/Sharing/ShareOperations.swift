@@ -20,17 +20,17 @@ enum ShareOperations {
         let places = await request.drives.find(
             shares.map(\.notice.item), for: subject, deadline: request.deadline)
         let (drives, deadline) = (request.drives, request.deadline)
-        let uploaders = await DriveAccess.concurrently(shares) { (share) async throws(DriveError) in
+        let uploaders = await DriveAccess.concurrently(shares) { share in
             try await drives.confirmsUploader(share, for: subject, deadline: deadline)
         }
         for (share, (found, isUploader)) in zip(shares, zip(places, uploaders)) {
             let notice = share.notice
             let file: JSONValue
-            do throws {
+            do {
                 let place = try found.get()
                 guard place.isPresent else { continue }
                 file = FileDocument.make(place, in: notice.item.drive)
-            } catch DriveError.refused {
+            } catch is DriveRefusal {
                 // The item was deleted or access was just revoked, unless the user is an uploader,
                 // who sees only its name.
                 guard try isUploader.get()
@@ -58,11 +58,11 @@ enum ShareOperations {
         guard state == "accepted" || state == "declined" else {
             throw Refusal.invalid("state", "state must be accepted or declined")
         }
-        do throws {
+        do {
             try await request.drives.answerShare(
                 of: DriveItem(file.path.start, in: file.drive), for: subject,
                 isDeclined: state == "declined", deadline: request.deadline)
-        } catch DriveError.refused(.noSuchItem) {
+        } catch DriveRefusal.noSuchItem {
             throw Refusal(.notFound, code: "no-such-share", "This is not shared with you")
         }
         await request.respond(.noContent)
@@ -76,7 +76,7 @@ enum ShareOperations {
         var grants: [JSONValue] = []
         var links: [JSONValue] = []
         for drive in [subject.user.drive] + others.map(\.drive) {
-            do throws(DriveError) {
+            do {
                 let given = try await request.drives.all(
                     GrantsQuery(on: nil, in: drive, for: subject),
                     deadline: request.deadline)
@@ -85,7 +85,7 @@ enum ShareOperations {
                 links += try await self.links(into: drive, request, subject)
             } catch {
                 // Skip drives that belong to other users.
-                guard case .refused = error, drive != subject.user.drive else {
+                guard error is DriveRefusal, drive != subject.user.drive else {
                     throw error
                 }
             }
@@ -100,7 +100,7 @@ enum ShareOperations {
 
     private static func links(
         into drive: BucketName, _ request: FilesRequest, _ subject: Subject
-    ) async throws(DriveError) -> [JSONValue] {
+    ) async throws -> [JSONValue] {
         let deadline = request.deadline
         let links = try await request.drives.all(
             AllDriveLinksQuery(in: drive, for: subject), deadline: deadline)

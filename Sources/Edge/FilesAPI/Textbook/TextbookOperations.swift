@@ -163,7 +163,7 @@ enum TextbookOperations {
         }
         let found = try await request.drives.find(
             file.path, in: file.drive, for: subject, deadline: request.deadline)
-        guard let stored = found.item.file else { throw DriveError.refused(.wrongKind) }
+        guard let stored = found.item.file else { throw DriveRefusal.wrongKind }
         return try await uploads.hashes(of: stored, in: file.drive, deadline: request.deadline)
     }
 

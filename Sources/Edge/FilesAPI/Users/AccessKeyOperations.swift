@@ -39,7 +39,7 @@ enum AccessKeyOperations {
     static func delete(_ request: FilesRequest) async throws {
         let user = try request.user
         guard let id = AccessKeyID(request.captures[0]) else {
-            throw Refusal(of: AccountError.noSuchKey)
+            throw AccountError.noSuchKey
         }
         try await request.accounts.deleteAccessKey(
             id, of: user.owner, by: request.credential, deadline: request.deadline)

@@ -34,7 +34,7 @@ enum TeamOperations {
         if !user.teams.contains(where: { $0.team == name }),
             try await !request.actsAsAdministrator()
         {
-            throw Refusal(of: AccountError.noSuchTeam(name))
+            throw AccountError.noSuchTeam(name)
         }
         let team = try await request.accounts.team(name, deadline: request.deadline)
         let names = await self.displayNames(in: [team], request)
@@ -72,7 +72,7 @@ enum TeamOperations {
         let name = try document.user("name")
         let quota = try document.number("quota_bytes")
         let title = try UserOperations.label("display_name", document) ?? ""
-        do throws(AccountError) {
+        do {
             try await request.accounts.createTeam(
                 name, quotaBytes: quota, by: request.credential, deadline: request.deadline)
             if !title.isEmpty {

@@ -12,11 +12,11 @@ enum UserOperations {
         let user = signedIn.user
         let subject = try request.subject
         var drive = JSONValue.null
-        do throws {
+        do {
             let own = request.drives.drive(
                 user.name.drive, for: subject, deadline: request.deadline)
             drive = DriveOperations.describe(try await own.usage(), user.name.drive)
-        } catch DriveError.refused {
+        } catch is DriveRefusal {
             // The session's scope covers only part of the drive.
         }
         let setup = Member("needs_two_factor", .bool(signedIn.needsTwoFactor))

@@ -74,7 +74,7 @@ struct OCSShareOperations {
     }
 
     private func withDrives<Value>(
-        _ call: (DriveAccess, Subject, Instant) async throws(DriveError) -> Value
+        _ call: (DriveAccess, Subject, Instant) async throws -> Value
     ) async throws -> Value {
         try await call(self.request.drives, self.request.subject, self.request.deadline)
     }
@@ -108,7 +108,7 @@ struct OCSShareOperations {
         guard let drive = links.first?.link.item.drive else {
             return shares.map { self.describe($0) }
         }
-        let secrets = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+        let secrets = try await self.withDrives { drives, subject, deadline in
             try await drives.revealSecrets(of: links, in: drive, to: subject, deadline: deadline)
         }
         return shares.map { self.describe($0, secrets: secrets) }
@@ -123,11 +123,11 @@ struct OCSShareOperations {
 
     private func shares(of place: LocatedItem, in drive: BucketName) async throws -> [Share] {
         let path = ItemPath(from: place.item.number)
-        let grants = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+        let grants = try await self.withDrives { drives, subject, deadline in
             try await drives.all(
                 GrantsQuery(on: path, in: drive, for: subject), deadline: deadline)
         }
-        let links = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+        let links = try await self.withDrives { drives, subject, deadline in
             try await drives.query(
                 DriveLinksQuery(to: path, in: drive, for: subject), deadline: deadline)
         }
@@ -138,10 +138,10 @@ struct OCSShareOperations {
     /// Returns all shares in the user's own drive.
     private func all() async throws -> [Share] {
         let own = self.own
-        let grants = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+        let grants = try await self.withDrives { drives, subject, deadline in
             try await drives.all(GrantsQuery(on: nil, in: own, for: subject), deadline: deadline)
         }
-        let links = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+        let links = try await self.withDrives { drives, subject, deadline in
             try await drives.all(AllDriveLinksQuery(in: own, for: subject), deadline: deadline)
         }
         var shares = grants.map { Share.grant($0, own) }
@@ -199,7 +199,7 @@ struct OCSShareOperations {
         link.terms.role = role
         link.lifetimeSeconds = try self.lifetimeSeconds(form)
         let wanted = link
-        let secret = try await self.withDrives { drives, _, deadline throws(DriveError) in
+        let secret = try await self.withDrives { drives, _, deadline in
             try await drives.createLink(wanted, deadline: deadline)
         }
         let token = TokenHash(of: secret.text)
@@ -260,7 +260,7 @@ struct OCSShareOperations {
         let isNew = form.has("password") && form["password"] != Self.hiddenPassword
         let password = isNew ? NewSetting(form["password"]) : nil
         let wanted = changes
-        try await self.withDrives { drives, subject, deadline throws(DriveError) in
+        try await self.withDrives { drives, subject, deadline in
             try await drives.change(
                 link, wanted, password: password, by: subject, deadline: deadline)
         }
@@ -277,7 +277,7 @@ struct OCSShareOperations {
             try await self.set(nil, for: grant.recipient, on: grant.place, in: drive)
         case .link(let link, _):
             let isRevoked = try await self.withDrives {
-                drives, subject, deadline throws(DriveError) in
+                drives, subject, deadline in
                 try await drives.revoke(link, by: subject, deadline: deadline)
             }
             guard isRevoked else { throw DAVProblem.notFound }
@@ -295,14 +295,14 @@ struct OCSShareOperations {
     // MARK: Recipients
 
     private func isKnown(_ name: UserName, _ kind: Kind) async throws -> Bool {
-        do throws {
+        do {
             let (drives, deadline) = (self.request.drives, self.request.deadline)
             if kind == .team {
                 _ = try await drives.query(TeamQuery(name), deadline: deadline)
                 return true
             }
             return try await !drives.query(UserQuery(name), deadline: deadline).isRemoved
-        } catch DriveError.refused(.noSuchItem) {
+        } catch DriveRefusal.noSuchItem {
             return false
         }
     }

@@ -78,11 +78,11 @@ extension DesktopDevice {
         }
         for start in stride(from: 0, to: parts.count, by: Self.maxConcurrency) {
             let (drives, deadline) = (self.request.drives, self.request.deadline)
-            let errors = await withTaskGroup(of: DriveError?.self) { group in
+            let errors = await withTaskGroup(of: (any Error)?.self) { group in
                 for part in parts[start...].prefix(Self.maxConcurrency) {
                     let (name, subject) = (self.drive, self.request.subject)
                     group.addTask {
-                        do throws(DriveError) {
+                        do {
                             try await drives.drive(name, for: subject, deadline: deadline).delete(
                                 ItemPath(from: part.number), precondition: .change(part.change))
                             return nil

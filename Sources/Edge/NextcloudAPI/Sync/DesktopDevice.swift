@@ -144,7 +144,7 @@ struct DesktopDevice: SyncDevice {
     func renewETag(of folder: Item) async throws {
         let (subject, deadline) = (self.request.subject, self.request.deadline)
         let drive = self.request.drives.drive(self.drive, for: subject, deadline: deadline)
-        do throws(DriveError) {
+        do {
             let renewed = try await drive.setProperties(
                 folder.properties, of: ItemPath(from: folder.number),
                 precondition: .change(folder.change))
@@ -194,7 +194,7 @@ extension DAVProblem {
         .preconditionFailed, "The sync was interrupted on the server. Sync again")
 }
 
-extension DriveError {
+extension Error {
     /// Whether another request changed or deleted the item first.
-    var isLostRace: Bool { self == .refused(.changed) || self == .refused(.noSuchItem) }
+    var isLostRace: Bool { [.changed, .noSuchItem].contains(self as? DriveRefusal) }
 }

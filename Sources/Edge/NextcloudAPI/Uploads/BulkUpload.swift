@@ -135,11 +135,11 @@ struct BulkUpload {
         let (drives, loop, deadline) = (
             self.request.drives, self.request.exchange.loop, self.request.deadline
         )
-        let results = await withTaskGroup(of: (Int, Result<LocatedItem, DriveError>).self) {
+        let results = await withTaskGroup(of: (Int, Result<LocatedItem, any Error>).self) {
             group in
             for (place, file) in files.enumerated() {
                 group.addTask {
-                    do throws(DriveError) {
+                    do {
                         let stored = try await drives.store(
                             SHA1Body(BytesSource(file.bytes)), file.upload, on: loop,
                             deadline: deadline)
@@ -147,7 +147,7 @@ struct BulkUpload {
                     } catch { return (place, .failure(error)) }
                 }
             }
-            var results: [Int: Result<LocatedItem, DriveError>] = [:]
+            var results: [Int: Result<LocatedItem, any Error>] = [:]
             for await (place, result) in group { results[place] = result }
             return results
         }
@@ -172,8 +172,8 @@ struct BulkUpload {
     }
 
     /// Returns the error that a `PUT` of the file would have produced.
-    private func problem(_ failure: DriveError, _ file: File) async -> DAVProblem {
-        guard case .refused(.changed) = failure, file.upload.precondition == .absent else {
+    private func problem(_ failure: any Error, _ file: File) async -> DAVProblem {
+        guard failure as? DriveRefusal == .changed, file.upload.precondition == .absent else {
             return DAVProblem(of: failure)
         }
         do {

@@ -102,7 +102,7 @@ package enum CopyMoveMethods {
 
     /// Restores the deleted destination after a failed copy or move.
     private static func restore(_ item: Item, in drive: BucketName, _ request: DAVRequest) async {
-        do throws(DriveError) {
+        do {
             _ = try await request.drives.restore(
                 DriveItem(item.number, in: drive), by: request.subject,
                 deadline: request.deadline)

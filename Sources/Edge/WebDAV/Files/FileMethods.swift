@@ -134,12 +134,12 @@ package enum FileMethods {
     package static func store(
         _ body: SHA1Body, _ upload: DriveAccess.Upload, _ request: DAVRequest
     ) async throws -> LocatedItem {
-        do throws(DriveError) {
+        do {
             return try await request.drives.store(
                 body, upload, on: request.exchange.loop, deadline: request.deadline)
         } catch {
             if let problem = body.problem { throw problem }
-            if error == .refused(.noSuchItem) { throw DAVProblem.noFolder }
+            if error as? DriveRefusal == .noSuchItem { throw DAVProblem.noFolder }
             throw error
         }
     }

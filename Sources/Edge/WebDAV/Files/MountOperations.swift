@@ -106,10 +106,10 @@ package struct FoundMounts {
         _ mounts: ArraySlice<MountedItem>, for subject: Subject, _ drives: DriveAccess,
         _ deadline: Instant
     ) async throws -> [FoundMount] {
-        let results = await withTaskGroup(of: (Int, Result<FoundItem, DriveError>).self) { group in
+        let results = await withTaskGroup(of: (Int, Result<FoundItem, any Error>).self) { group in
             for (place, mount) in zip(mounts.indices, mounts) {
                 group.addTask {
-                    do throws(DriveError) {
+                    do {
                         let found = try await drives.find(
                             ItemPath(from: mount.item.number), in: mount.item.drive, for: subject,
                             deadline: deadline)
@@ -117,7 +117,7 @@ package struct FoundMounts {
                     } catch { return (place, .failure(error)) }
                 }
             }
-            var results: [Int: Result<FoundItem, DriveError>] = [:]
+            var results: [Int: Result<FoundItem, any Error>] = [:]
             for await (place, result) in group { results[place] = result }
             return results
         }
@@ -126,7 +126,7 @@ package struct FoundMounts {
             switch results[place] {
             case .success(let item): found.append(FoundMount(mount: mount, place: item.place))
             // The item was permanently deleted, or the grant was revoked or is upload-only.
-            case .failure(.refused(.noSuchItem)), .failure(.refused(.noSuchDrive)): continue
+            case .failure(DriveRefusal.noSuchItem), .failure(DriveRefusal.noSuchDrive): continue
             case .failure(let failure): throw DAVProblem(of: failure)
             case nil:
                 throw DAVProblem(

@@ -68,12 +68,12 @@ struct SmallUpload {
         upload.conditions = self.conditions
         let body = SHA1Body(BytesSource(bytes), expected: sums.sha1)
         let stored: LocatedItem
-        do throws(DriveError) {
+        do {
             stored = try await request.drives.store(
                 body, upload, on: request.exchange.loop, deadline: request.deadline)
         } catch {
-            if case .refused(let refusal) = error, refusal != .locked { return false }
-            throw body.problem ?? DAVProblem(of: error)
+            if let refusal = error as? DriveRefusal, refusal != .locked { return false }
+            throw body.problem ?? error
         }
         await FileMethods.respond(stored, in: drive, isNew: !stored.isReplacement, request)
         return true

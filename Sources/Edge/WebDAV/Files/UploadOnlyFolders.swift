@@ -51,10 +51,10 @@ enum UploadOnlyFolders {
         _ name: ItemName, in folder: DriveItem, _ request: DAVRequest
     ) async throws -> LocatedItem? {
         let query = UploadReceiptQuery(of: name, in: folder, for: request.subject)
-        do throws {
+        do {
             let receipt = try await request.drives.query(query, deadline: request.deadline)
             return receipt.expires > request.drives.clusterTime ? receipt.file : nil
-        } catch DriveError.refused {
+        } catch is DriveRefusal {
             return nil
         }
     }

@@ -58,12 +58,12 @@ enum PropertyMethods {
     /// Returns a drive's free quota in bytes, or the client's value for "unlimited". Returns `nil`
     /// if the user can see only part of the drive.
     static func availableBytes(in drive: BucketName, _ request: DAVRequest) async throws -> Int64? {
-        do throws {
+        do {
             let use = try await request.drives
                 .drive(drive, for: request.subject, deadline: request.deadline).usage()
             return use.row.freeBytes(beside: use.root).map { Int64(clamping: $0) }
                 ?? ClientQuirks(request.head).unlimitedQuota
-        } catch DriveError.refused {
+        } catch is DriveRefusal {
             return nil
         }
     }
