@@ -80,33 +80,7 @@ extension DriveAccess {
         drive.key(for: Array("link secret".utf8) + link.sha256)
     }
 
-    /// Changes a link's settings. Its token stays the same.
-    ///
-    /// - Parameter password: The new password, or `nil` to keep the current one.
-    package func change(
-        _ link: DriveLink, _ changes: LinkChanges, password: NewSetting<String>? = nil,
-        by subject: Subject, deadline: Instant
-    ) async throws {
-        var changes = changes
-        if let password {
-            changes.password = NewSetting(try await self.record(of: password.value, for: subject))
-        }
-        _ = try await self.change(
-            ChangeDriveLink(link.token, in: link.item.drive, by: subject, changes),
-            deadline: deadline)
-    }
-
-    /// Revokes a link. Returns `false` if there is no such link.
-    package func revoke(
-        _ link: DriveLink, by subject: Subject, deadline: Instant
-    ) async throws -> Bool {
-        let delete = DeleteDriveLink(link.token, in: link.item.drive, by: subject)
-        return try await self.submit(delete, deadline: deadline) == .linkDeleted
-    }
-
-    private func record(of password: String?, for subject: Subject) async throws
-        -> PasswordRecord?
-    {
+    func record(of password: String?, for subject: Subject) async throws -> PasswordRecord? {
         guard let password else { return nil }
         guard let record = await self.passwords.record(of: password, from: subject.origin?.address)
         else {
@@ -182,53 +156,13 @@ extension DriveAccess {
         package let state: LinkState
     }
 
-    /// Returns the links to an item, with their states. The subject must be a manager.
-    package func links(
-        to path: ItemPath, in drive: BucketName, for subject: Subject, deadline: Instant
-    ) async throws -> [ListedLink] {
-        let links = try await self.query(
-            DriveLinksQuery(to: path, in: drive, for: subject), deadline: deadline)
-        // All links are to the same item, so the state depends only on the creator.
-        var known: [UserName: LinkState] = [:]
-        var listed: [ListedLink] = []
-        for link in links {
-            var state: LinkState
-            if let former = known[link.creator] {
-                state = former
-            } else {
-                state = try await self.state(of: link, deadline: deadline)
-                known[link.creator] = state
-            }
-            if link.isUsedUp { state = .usedUp }
-            if self.hasExpired(link) { state = .expired }
-            listed.append(ListedLink(link: link, state: state))
-        }
-        return listed
-    }
-
-    /// Counts the links to an item and to everything below it, and returns the first `limit` of
-    /// them. The subject must be an editor, and gets the links themselves only as a manager.
-    package func nestedLinks(
-        below item: DriveItem, for subject: Subject, limit: Int, deadline: Instant
-    ) async throws -> (count: Int, links: [DriveLink]) {
-        var (count, links, start) = (0, [DriveLink](), [UInt8]())
-        repeat {
-            let page = try await self.query(
-                NestedLinksQuery(below: item, for: subject, start: start), deadline: deadline)
-            count += Int(page.count)
-            links += page.links.prefix(limit - links.count)
-            start = page.links.next?.bytes ?? []
-        } while !start.isEmpty
-        return (count, links)
-    }
-
     /// Checks cluster time, because a group's time doesn't advance while the group is idle.
-    private func hasExpired(_ link: DriveLink) -> Bool {
+    func hasExpired(_ link: DriveLink) -> Bool {
         link.expires.map { $0 <= self.clusterTime } ?? false
     }
 
     /// Checks that the link's creator could still create it, and that its item exists.
-    private func state(of link: DriveLink, deadline: Instant) async throws -> LinkState {
+    func state(of link: DriveLink, deadline: Instant) async throws -> LinkState {
         do {
             let creator = try await self.query(UserQuery(link.creator), deadline: deadline)
             guard !creator.isDisabled else {

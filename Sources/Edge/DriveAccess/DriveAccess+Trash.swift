@@ -2,7 +2,7 @@ import Catalog
 import IORuntime
 import Primitives
 
-/// The trash and old versions.
+/// Restoring items from the trash.
 extension DriveAccess {
     /// The maximum number of names to try if a restored item's name is taken.
     private static let maxNames = 100
@@ -83,40 +83,6 @@ extension DriveAccess {
                 ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline)
             guard found.place.isPresent else { throw error }
             return found.place
-        }
-    }
-
-    /// Permanently deletes one old version of a file, or all of them if `version` is `nil`.
-    ///
-    /// - Throws: `DriveRefusal.noSuchItem` if the file has no old version with that ID.
-    package func deleteVersions(
-        _ version: VersionID?, of path: ItemPath, in drive: BucketName, by subject: Subject,
-        deadline: Instant
-    ) async throws {
-        let oldest = version ?? VersionID(rawValue: 0)
-        var latest: VersionID? = version ?? VersionID(rawValue: .max)
-        while let start = latest {
-            let command = DeleteFileVersions(oldest...start, of: path, in: drive, by: subject)
-            switch try await self.submit(command, deadline: deadline) {
-            case .driveRefused(let refusal): throw refusal
-            case .fileVersionsDeleted(let count, let next):
-                guard version == nil || count > 0 else { throw DriveRefusal.noSuchItem }
-                latest = next
-            }
-        }
-    }
-
-    /// Permanently deletes everything in a drive's trash.
-    package func emptyTrash(
-        of drive: BucketName, by subject: Subject, deadline: Instant
-    ) async throws {
-        while true {
-            switch try await self.submit(EmptyTrash(of: drive, by: subject), deadline: deadline) {
-            case .trashNotEmpty: continue
-            case .trashEmptied: return
-            case .noSuchBucket: throw DriveRefusal.noSuchDrive
-            case .forbidden: throw DriveRefusal.forbidden
-            }
         }
     }
 }

@@ -4,13 +4,13 @@ import Primitives
 
 /// The operations on the items of one drive, on behalf of one user.
 ///
-/// Each operation is a single command or query. The drive's group checks the user's permission,
+/// Each operation has its own deadline. The drive's group checks the user's permission,
 /// and a change returns the item in its new state. Errors are those of `DriveAccess`.
 package struct DriveHandle {
-    private let access: DriveAccess
-    private let name: BucketName
-    private let subject: Subject
-    private let deadline: () -> Instant
+    let access: DriveAccess
+    let name: BucketName
+    let subject: Subject
+    let deadline: () -> Instant
 
     /// - Parameter deadline: Evaluated for each operation, so `now + timeout` gives each its own.
     package init(
@@ -24,6 +24,23 @@ package struct DriveHandle {
     }
 
     // MARK: Reading
+
+    /// Looks up an item that the user can see. It may be in the trash.
+    ///
+    /// - Parameter withBytes: Whether to include the manifest, which is needed to read the content.
+    package func find(
+        _ path: ItemPath, version: VersionID? = nil, withBytes: Bool = false
+    ) async throws -> FoundItem {
+        try await self.access.find(
+            path, version: version, in: self.name, for: self.subject, withBytes: withBytes,
+            deadline: self.deadline())
+    }
+
+    /// Returns the user's resumable uploads.
+    package func uploads() async throws -> [FileUpload] {
+        try await self.access.all(
+            FileUploadsQuery(of: self.subject.user, in: self.name), deadline: self.deadline())
+    }
 
     /// Returns the drive's quota and usage, and the user's role in it.
     package func usage() async throws -> DriveUsage {
@@ -162,6 +179,40 @@ package struct DriveHandle {
     @discardableResult
     package func purge(_ item: ItemNumber) async throws -> LocatedItem {
         try await self.change(PurgeItem(item, in: self.name, by: self.subject))
+    }
+
+    /// Permanently deletes one old version of a file, or all of them if `version` is `nil`.
+    ///
+    /// - Throws: `DriveRefusal.noSuchItem` if the file has no old version with that ID.
+    package func deleteVersions(_ version: VersionID?, of path: ItemPath) async throws {
+        let deadline = self.deadline()
+        let oldest = version ?? VersionID(rawValue: 0)
+        var latest: VersionID? = version ?? VersionID(rawValue: .max)
+        while let start = latest {
+            let command = DeleteFileVersions(
+                oldest...start, of: path, in: self.name, by: self.subject)
+            switch try await self.access.submit(command, deadline: deadline) {
+            case .driveRefused(let refusal): throw refusal
+            case .fileVersionsDeleted(let count, let next):
+                guard version == nil || count > 0 else { throw DriveRefusal.noSuchItem }
+                latest = next
+            }
+        }
+    }
+
+    /// Permanently deletes everything in the drive's trash.
+    package func emptyTrash() async throws {
+        let deadline = self.deadline()
+        while true {
+            switch try await self.access.submit(
+                EmptyTrash(of: self.name, by: self.subject), deadline: deadline)
+            {
+            case .trashNotEmpty: continue
+            case .trashEmptied: return
+            case .noSuchBucket: throw DriveRefusal.noSuchDrive
+            case .forbidden: throw DriveRefusal.forbidden
+            }
+        }
     }
 
     /// Grants a user or team a role on an item, or revokes the grant if `role` is `nil`.

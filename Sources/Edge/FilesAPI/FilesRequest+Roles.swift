@@ -5,11 +5,6 @@ import HTTPSyntax
 
 /// Operations whose 403 responses name the role that the user lacks.
 extension FilesRequest {
-    /// Returns a handle on a drive, for the request's user.
-    func drive(_ name: BucketName) throws -> DriveHandle {
-        self.drives.drive(name, for: try self.subject, deadline: self.deadline)
-    }
-
     /// Runs a call that requires a role on some items, which need not exist.
     @discardableResult
     func perform<Value>(
@@ -34,14 +29,10 @@ extension FilesRequest {
     /// Returns the user's role on an item or on its nearest existing ancestor, or `nil` if it is
     /// unknown.
     private func role(on file: FileReference) async -> DriveRole? {
-        let subject: Subject
-        do { subject = try self.subject } catch { return nil }
         var path = file.path
         while true {
             do {
-                return try await self.drives.find(
-                    path, in: file.drive, for: subject, deadline: self.deadline
-                ).role
+                return try await self.drive(file.drive).find(path).role
             } catch {
                 guard error is DriveRefusal, !path.names.isEmpty else { return nil }
                 path = ItemPath(from: path.start, path.names.dropLast())

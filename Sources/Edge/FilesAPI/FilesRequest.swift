@@ -12,7 +12,7 @@ import Primitives
 typealias Member = JSONValue.Member
 
 /// An authenticated request to the files API, with everything that an operation needs to serve it.
-struct FilesRequest {
+struct FilesRequest: DriveRequest {
     let exchange: APIExchange
     let drives: DriveAccess
     let accounts: Accounts
@@ -52,9 +52,6 @@ struct FilesRequest {
         self.memory = RequestMemory(budgets, for: exchange)
         self.query = try Self.parameters(exchange.head.query)
     }
-
-    /// The deadline for a call that starts now.
-    var deadline: Instant { self.exchange.deadline }
 
     /// Authenticates a long-running request again, since its session may be revoked and its teams
     /// may change.
@@ -100,18 +97,11 @@ struct FilesRequest {
 
     // MARK: Reading from drives
 
-    func query<Q: Query>(_ query: Q) async throws -> Q.Answer {
-        try await self.drives.query(query, deadline: self.deadline)
-    }
-
     /// Looks up an item that the user can see. It may be in the trash.
     func find(
         _ file: FileReference, version: VersionID? = nil, withBytes: Bool = false
     ) async throws -> FoundItem {
-        let subject = try self.subject
-        return try await self.drives.find(
-            file.path, version: version, in: file.drive, for: subject, withBytes: withBytes,
-            deadline: self.deadline)
+        try await self.drive(file.drive).find(file.path, version: version, withBytes: withBytes)
     }
 
     /// Looks up an item, and throws 404 if it is in the trash.

@@ -1,5 +1,6 @@
 import Catalog
 import DriveAccess
+import Gateway
 import Primitives
 import WebDAV
 

@@ -12,7 +12,7 @@ import Primitives
 ///
 /// Methods throw an error, which becomes the error response, if the request is malformed or
 /// the drive refuses it or is unavailable.
-package struct DAVRequest {
+package struct DAVRequest: DriveRequest {
     package let exchange: APIExchange
     package let drives: DriveAccess
     package let mounts: Mounts
@@ -39,9 +39,6 @@ package struct DAVRequest {
 
     package var head: RequestHead { self.exchange.head }
     package var user: UserName { self.signedIn.user.name }
-
-    /// The deadline for a call that starts now.
-    package var deadline: Instant { self.exchange.deadline }
 
     /// Returns the client's hooks for a drive, or `nil` unless it is a sync client.
     package func device(in drive: BucketName) -> (any SyncDevice)? { self.makeDevice?(self, drive) }
@@ -111,17 +108,11 @@ package struct DAVRequest {
         _ path: ItemPath, in drive: BucketName, withBytes: Bool = false
     ) async throws -> FoundItem? {
         do {
-            let found = try await self.drives.find(
-                path, in: drive, for: self.subject, withBytes: withBytes, deadline: self.deadline)
+            let found = try await self.drive(drive).find(path, withBytes: withBytes)
             return found.place.isPresent ? found : nil
         } catch DriveRefusal.noSuchItem, DriveRefusal.noSuchDrive {
             return nil
         }
-    }
-
-    /// Returns a handle on a drive, for the request's user.
-    package func drive(_ name: BucketName) -> DriveHandle {
-        self.drives.drive(name, for: self.subject, deadline: self.deadline)
     }
 
     // MARK: Headers and body

@@ -73,7 +73,7 @@ extension WebUI {
             return nil
         } catch {
             if case .malformed(let reason) = error { throw Refusal(.invalidRequest, reason) }
-            throw files.refusal ?? Refusal(of: error)
+            throw files.refusal ?? error
         }
     }
 

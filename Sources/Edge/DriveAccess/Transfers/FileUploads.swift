@@ -41,7 +41,7 @@ package struct FileUploads: Sendable {
 
     /// Returns one of the user's uploads that is in progress or was completed within the last day.
     ///
-    /// - Throws: `DriveRefusal.noSuchUpload` if there is none, or `DriveRefusal.forbidden` if the user
+    /// - Throws: `DriveRefusal.noSuchUpload` if there is none, or `.forbidden` if the user
     ///   may no longer write there.
     package func upload(
         _ name: UploadName, of subject: Subject, deadline: Instant

@@ -94,14 +94,12 @@ enum ChangeOperations {
         let subject = try request.subject
         let deadline = request.deadline
         let watchers = request.drives.objects.driveWatchers
-        let watch: DriveWatch
         // Start watching before the lookup, so that no change is missed in between.
         // The user's own drive reports the revocation of their credentials.
-        watch = try await watchers.watch([folder.drive, subject.user.drive], deadline: deadline)
+        let watch = try await watchers.watch([folder.drive, subject.user.drive], deadline: deadline)
         let found: FoundItem
         do {
-            found = try await request.drives.find(
-                folder.path, in: folder.drive, for: subject, deadline: deadline)
+            found = try await request.find(folder)
         } catch {
             watchers.end(watch)
             if error is DriveRefusal { return false }

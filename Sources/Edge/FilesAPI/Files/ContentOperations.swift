@@ -63,8 +63,7 @@ enum ContentOperations {
         let body = ExchangeBody(request.exchange)
         let stored: LocatedItem
         do {
-            stored = try await request.drives.store(
-                body, upload, on: request.exchange.loop, deadline: request.deadline)
+            stored = try await request.store(body, upload)
         } catch {
             if let refusal = body.refusal { throw refusal }
             throw await request.refusal(error, as: .editor, on: [file])

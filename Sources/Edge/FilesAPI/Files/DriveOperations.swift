@@ -33,11 +33,10 @@ enum DriveOperations {
         if let owner = request.parameter("owner") {
             return try await self.list(ofOwner: owner, request)
         }
-        let subject = try request.subject
         var documents: [JSONValue] = []
         for drive in try await self.drives(request) {
             do {
-                let handle = request.drives.drive(drive, for: subject, deadline: request.deadline)
+                let handle = try request.drive(drive)
                 documents.append(self.describe(try await handle.usage(), drive))
             } catch is DriveRefusal {
                 // The user may have just lost access, or may see only part of the drive.

@@ -147,13 +147,10 @@ enum FileOperations {
         _ document: JSONBody, _ request: FilesRequest
     ) async throws {
         // Without this check, a user who can't remove the source would end up with a copy.
-        let subject = try request.subject
         let folder = FileReference(source.drive, ItemPath(from: item.folder))
         try await request.perform(as: .editor, on: folder) {
             do {
-                let found = try await request.drives.find(
-                    folder.path, in: folder.drive, for: subject, deadline: request.deadline
-                )
+                let found = try await request.find(folder)
                 guard found.role >= .editor else { throw DriveRefusal.forbidden }
             } catch DriveRefusal.noSuchItem { throw DriveRefusal.forbidden }
         }

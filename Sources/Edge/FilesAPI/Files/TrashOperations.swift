@@ -66,9 +66,8 @@ enum TrashOperations {
 
     static func empty(_ request: FilesRequest) async throws {
         let drive = try DriveOperations.drive(request)
-        let subject = try request.subject
         try await request.perform(as: .manager, on: FileReference(drive, ItemPath())) {
-            try await request.drives.emptyTrash(of: drive, by: subject, deadline: request.deadline)
+            try await request.drive(drive).emptyTrash()
         }
         await request.respond(.noContent)
     }

@@ -101,11 +101,9 @@ enum UploadOperations {
             }
         }
         let known = try await unlessRefused {
-            try await request.drives.all(
-                FileUploadsQuery(of: subject.user, in: drive), deadline: deadline
-            )
-            // The senders of a file request upload in the name of its creator.
-            .filter { $0.plan.details.sender == nil }
+            try await request.drive(drive).uploads()
+                // The senders of a file request upload in the name of its creator.
+                .filter { $0.plan.details.sender == nil }
         }
         guard drive != subject.user.drive || subject.scope != nil else { return known ?? [] }
         var uploads: [FileUpload] = []
@@ -123,17 +121,13 @@ enum UploadOperations {
     /// Describes a new file that the user is uploading, or returns `nil` if there is no such
     /// upload.
     static func file(_ file: FileReference, _ request: FilesRequest) async throws -> JSONValue? {
-        let subject = try request.subject
-        let uploads = try await request.drives.all(
-            FileUploadsQuery(of: subject.user, in: file.drive), deadline: request.deadline)
+        let uploads = try await request.drive(file.drive).uploads()
         guard file.path.names.isEmpty,
             let upload = uploads.last(where: {
                 $0.item == file.path.start && $0.isNewItem && $0.finished == nil
             })
         else { return nil }
-        let folder = try await request.drives.find(
-            ItemPath(from: upload.folder), in: file.drive, for: subject, deadline: request.deadline
-        ).place
+        let folder = try await request.drive(file.drive).find(ItemPath(from: upload.folder)).place
         return FileDocument.make(upload, in: folder, of: file.drive)
     }
 

@@ -41,11 +41,8 @@ enum VersionOperations {
     static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
         let version = request.captures.count > 1 ? try self.id(request.captures[1]) : nil
-        let subject = try request.subject
         try await request.perform(as: .manager, on: file) {
-            try await request.drives.deleteVersions(
-                version, of: file.path, in: file.drive, by: subject,
-                deadline: request.deadline)
+            try await request.drive(file.drive).deleteVersions(version, of: file.path)
         }
         await request.respond(.noContent)
     }

@@ -15,9 +15,7 @@ enum LinkOperations {
     static func list(_ request: FilesRequest) async throws {
         let file = try request.file
         try await GrantOperations.checkManager(of: file, request)
-        let subject = try request.subject
-        let links = try await request.drives.links(
-            to: file.path, in: file.drive, for: subject, deadline: request.deadline)
+        let links = try await request.drive(file.drive).links(to: file.path)
         await request.respond(.ok, .object([Member("links", .array(links.map(self.describe)))]))
     }
 
@@ -27,24 +25,18 @@ enum LinkOperations {
     /// Lists the links that a move of the item to another drive would revoke.
     static func listNested(_ request: FilesRequest) async throws {
         let file = try request.file
-        let (subject, deadline) = (try request.subject, request.deadline)
-        let (count, links) = try await request.perform(as: .editor, on: file) {
-            let drives = request.drives
-            let role = try await drives.find(
-                file.path, in: file.drive, for: subject, deadline: deadline
-            ).role
+        let drive = try request.drive(file.drive)
+        let (count, nested) = try await request.perform(as: .editor, on: file) {
+            let role = try await drive.find(file.path).role
             guard role >= .editor else { throw DriveRefusal.forbidden }
-            let (count, links) = try await drives.nestedLinks(
-                below: DriveItem(file.path.start, in: file.drive), for: subject,
-                limit: Self.maxNestedLinks, deadline: deadline)
-            let places = try await drives.places(
-                of: links.map(\.item), for: subject, deadline: deadline)
-            let described = links.compactMap { link -> JSONValue? in
-                guard let place = places[link.item] else { return nil }
-                let document = FileDocument.make(place, in: file.drive)
-                return .object(self.describe(link) + [Member("file", document)])
-            }
-            return (count, described)
+            return try await drive.nestedLinks(below: file.path.start, limit: Self.maxNestedLinks)
+        }
+        let places = try await request.drives.places(
+            of: nested.map(\.item), for: request.subject, deadline: request.deadline)
+        let links = nested.compactMap { link -> JSONValue? in
+            guard let place = places[link.item] else { return nil }
+            let document = FileDocument.make(place, in: file.drive)
+            return .object(self.describe(link) + [Member("file", document)])
         }
         await request.respond(
             .ok, .object([Member("count", .integer(count)), Member("links", .array(links))]))
@@ -146,11 +138,8 @@ enum LinkOperations {
         let password = try self.password(document)
         let (wanted, newPassword) = (changes, document.has("password") ? NewSetting(password) : nil)
         let link = try await self.find(request, of: file).link
-        let subject = try request.subject
         try await request.perform(as: .manager, on: file) {
-            try await request.drives.change(
-                link, wanted, password: newPassword, by: subject,
-                deadline: request.deadline)
+            try await request.drive(link.item.drive).change(link, wanted, password: newPassword)
         }
         await request.respond(.ok, self.describe(try await self.find(request, of: file)))
     }
@@ -159,9 +148,7 @@ enum LinkOperations {
         _ request: FilesRequest, of file: FileReference
     ) async throws -> DriveAccess.ListedLink {
         try await GrantOperations.checkManager(of: file, request)
-        let subject = try request.subject
-        let links = try await request.drives.links(
-            to: file.path, in: file.drive, for: subject, deadline: request.deadline)
+        let links = try await request.drive(file.drive).links(to: file.path)
         guard let link = links.first(where: { $0.link.token.id == request.captures[1] }) else {
             throw self.noSuchLink
         }
@@ -180,8 +167,7 @@ enum LinkOperations {
         guard let link = links.first(where: { $0.token.id == request.captures[1] }) else {
             throw self.noSuchLink
         }
-        let isRevoked = try await request.drives.revoke(
-            link, by: subject, deadline: request.deadline)
+        let isRevoked = try await request.drive(link.item.drive).revoke(link)
         guard isRevoked else { throw self.noSuchLink }
         await request.respond(.noContent)
     }

@@ -77,9 +77,7 @@ enum ShareOperations {
         var links: [JSONValue] = []
         for drive in [subject.user.drive] + others.map(\.drive) {
             do {
-                let given = try await request.drives.all(
-                    GrantsQuery(on: nil, in: drive, for: subject),
-                    deadline: request.deadline)
+                let given = try await request.drive(drive).grants(on: nil)
                 grants += given.filter { self.isShared($0.place, by: subject) }
                     .map { GrantOperations.describe($0, in: drive) }
                 links += try await self.links(into: drive, request, subject)
@@ -102,8 +100,7 @@ enum ShareOperations {
         into drive: BucketName, _ request: FilesRequest, _ subject: Subject
     ) async throws -> [JSONValue] {
         let deadline = request.deadline
-        let links = try await request.drives.all(
-            AllDriveLinksQuery(in: drive, for: subject), deadline: deadline)
+        let links = try await request.drive(drive).allLinks()
         let places = try await request.drives.places(
             of: links.map(\.item), for: subject, deadline: deadline)
         return links.compactMap { link in

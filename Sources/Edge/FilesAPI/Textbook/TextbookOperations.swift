@@ -150,10 +150,8 @@ enum TextbookOperations {
     private static func storedHashes(
         of file: FileReference, _ request: FilesRequest
     ) async throws -> Set<[UInt8]> {
-        let subject = try request.subject
         let uploads = FileUploads(request.drives)
-        let known = try await request.drives.all(
-            FileUploadsQuery(of: subject.user, in: file.drive), deadline: request.deadline)
+        let known = try await request.drive(file.drive).uploads()
         let unfinished = known.last { $0.item == file.path.start && $0.finished == nil }
         if let unfinished,
             let hashes = try await uploads.hashes(
@@ -161,8 +159,7 @@ enum TextbookOperations {
         {
             return Set(hashes.values)
         }
-        let found = try await request.drives.find(
-            file.path, in: file.drive, for: subject, deadline: request.deadline)
+        let found = try await request.find(file)
         guard let stored = found.item.file else { throw DriveRefusal.wrongKind }
         return try await uploads.hashes(of: stored, in: file.drive, deadline: request.deadline)
     }
@@ -210,8 +207,7 @@ enum TextbookOperations {
         let target = try self.place(name, field: "name", request)
         var upload = DriveAccess.Upload(to: target.path, in: target.drive, by: try request.subject)
         upload.createsParents = true
-        let stored = try await request.drives.store(
-            body, upload, on: request.exchange.loop, deadline: request.deadline)
+        let stored = try await request.store(body, upload)
         await request.respond(
             .created,
             .object([

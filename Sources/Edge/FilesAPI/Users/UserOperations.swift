@@ -10,11 +10,9 @@ enum UserOperations {
     static func me(_ request: FilesRequest) async throws {
         guard let signedIn = request.signedIn else { throw Refusal.notSignedIn }
         let user = signedIn.user
-        let subject = try request.subject
         var drive = JSONValue.null
         do {
-            let own = request.drives.drive(
-                user.name.drive, for: subject, deadline: request.deadline)
+            let own = try request.drive(user.name.drive)
             drive = DriveOperations.describe(try await own.usage(), user.name.drive)
         } catch is DriveRefusal {
             // The session's scope covers only part of the drive.

@@ -65,8 +65,7 @@ struct TrashCollection {
         try await self.request.respond(response) { response in
             guard let drive = drives.first else { return false }
             let query = TrashQuery(of: drive, for: self.request.subject, after: after)
-            let page = try await self.request.drives.query(
-                query, deadline: self.request.exchange.deadline)
+            let page = try await self.request.query(query)
             for item in page.items {
                 self.describe(item, in: drive, mounts, at: top, wanted, &response)
             }
@@ -105,7 +104,7 @@ struct TrashCollection {
         let item = try await self.item(names[1])
         let below = names.dropFirst(2).compactMap { ItemName($0) }
         let href = self.base + DAVPath.escaped(names)
-        let drive = self.request.drive(item.drive)
+        let drive = try self.request.drive(item.drive)
         var after: [UInt8]?
         var hasMore = true
         try await self.request.respond(MultiStatus()) { response in
@@ -155,8 +154,7 @@ struct TrashCollection {
 
     /// Empties the trash of the user's own drive only.
     private func empty() async throws {
-        try await self.request.drives.emptyTrash(
-            of: self.request.user.drive, by: self.request.subject, deadline: self.request.deadline)
+        try await self.request.drive(self.request.user.drive).emptyTrash()
         await self.request.respond(.noContent)
     }
 }

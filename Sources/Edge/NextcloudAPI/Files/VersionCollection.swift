@@ -36,10 +36,8 @@ struct VersionCollection {
         let query = FileVersionsQuery(
             of: ItemPath(from: item.number), in: item.drive, for: self.request.subject)
         let versions = try await self.request.drives.all(query, deadline: self.request.deadline)
-        let fileName = try await self.request.drives.find(
-            ItemPath(from: item.number), in: item.drive, for: self.request.subject,
-            deadline: self.request.deadline
-        ).item.name
+        let fileName = try await self.request.drive(item.drive).find(ItemPath(from: item.number))
+            .item.name
         var response = MultiStatus()
         let top = "\(self.base)/versions/\(name)/"
         wanted.describe([.resourceType(isFolder: true)], at: top, in: &response)
@@ -60,9 +58,8 @@ struct VersionCollection {
     }
 
     private func get(_ version: VersionID, of item: DriveItem) async throws {
-        let found = try await self.request.drives.find(
-            ItemPath(from: item.number), version: version, in: item.drive,
-            for: self.request.subject, withBytes: true, deadline: self.request.deadline)
+        let found = try await self.request.drive(item.drive)
+            .find(ItemPath(from: item.number), version: version, withBytes: true)
         try await FileResponse.serve(
             found, in: item.drive, for: self.request.subject, of: self.request.drives,
             to: self.request.exchange, isDownload: true)

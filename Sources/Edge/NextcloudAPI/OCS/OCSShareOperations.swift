@@ -73,12 +73,6 @@ struct OCSShareOperations {
         }
     }
 
-    private func withDrives<Value>(
-        _ call: (DriveAccess, Subject, Instant) async throws -> Value
-    ) async throws -> Value {
-        try await call(self.request.drives, self.request.subject, self.request.deadline)
-    }
-
     // MARK: Listing
 
     private func list(_ form: RequestParameters) async throws -> JSONValue {
@@ -108,9 +102,8 @@ struct OCSShareOperations {
         guard let drive = links.first?.link.item.drive else {
             return shares.map { self.describe($0) }
         }
-        let secrets = try await self.withDrives { drives, subject, deadline in
-            try await drives.revealSecrets(of: links, in: drive, to: subject, deadline: deadline)
-        }
+        let secrets = try await self.request.drives.revealSecrets(
+            of: links, in: drive, to: self.request.subject, deadline: self.request.deadline)
         return shares.map { self.describe($0, secrets: secrets) }
     }
 
@@ -123,14 +116,9 @@ struct OCSShareOperations {
 
     private func shares(of place: LocatedItem, in drive: BucketName) async throws -> [Share] {
         let path = ItemPath(from: place.item.number)
-        let grants = try await self.withDrives { drives, subject, deadline in
-            try await drives.all(
-                GrantsQuery(on: path, in: drive, for: subject), deadline: deadline)
-        }
-        let links = try await self.withDrives { drives, subject, deadline in
-            try await drives.query(
-                DriveLinksQuery(to: path, in: drive, for: subject), deadline: deadline)
-        }
+        let grants = try await self.request.drive(drive).grants(on: path)
+        let links = try await self.request.query(
+            DriveLinksQuery(to: path, in: drive, for: self.request.subject))
         return grants.filter { $0.place.item.number == place.item.number }
             .map { .grant($0, drive) } + links.map { .link($0, place) }
     }
@@ -138,12 +126,8 @@ struct OCSShareOperations {
     /// Returns all shares in the user's own drive.
     private func all() async throws -> [Share] {
         let own = self.own
-        let grants = try await self.withDrives { drives, subject, deadline in
-            try await drives.all(GrantsQuery(on: nil, in: own, for: subject), deadline: deadline)
-        }
-        let links = try await self.withDrives { drives, subject, deadline in
-            try await drives.all(AllDriveLinksQuery(in: own, for: subject), deadline: deadline)
-        }
+        let grants = try await self.request.drive(own).grants(on: nil)
+        let links = try await self.request.drive(own).allLinks()
         var shares = grants.map { Share.grant($0, own) }
         for link in links {
             let found = try await self.request.find(ItemPath(from: link.item.number), in: own)
@@ -198,10 +182,7 @@ struct OCSShareOperations {
         link.password = form["password"]
         link.terms.role = role
         link.lifetimeSeconds = try self.lifetimeSeconds(form)
-        let wanted = link
-        let secret = try await self.withDrives { drives, _, deadline in
-            try await drives.createLink(wanted, deadline: deadline)
-        }
+        let secret = try await self.request.drives.createLink(link, deadline: self.request.deadline)
         let token = TokenHash(of: secret.text)
         let shares = try await self.shares(of: place, in: drive)
         for case .link(let made, _) in shares where made.token == token {
@@ -259,11 +240,7 @@ struct OCSShareOperations {
         // Some clients echo the placeholder.
         let isNew = form.has("password") && form["password"] != Self.hiddenPassword
         let password = isNew ? NewSetting(form["password"]) : nil
-        let wanted = changes
-        try await self.withDrives { drives, subject, deadline in
-            try await drives.change(
-                link, wanted, password: password, by: subject, deadline: deadline)
-        }
+        try await self.request.drive(link.item.drive).change(link, changes, password: password)
         let shares = try await self.shares(of: place, in: link.item.drive)
         for case .link(let changed, _) in shares where changed.token == link.token {
             return try await self.reveal([.link(changed, place)])[0]
@@ -276,10 +253,7 @@ struct OCSShareOperations {
         case .grant(let grant, let drive):
             try await self.set(nil, for: grant.recipient, on: grant.place, in: drive)
         case .link(let link, _):
-            let isRevoked = try await self.withDrives {
-                drives, subject, deadline in
-                try await drives.revoke(link, by: subject, deadline: deadline)
-            }
+            let isRevoked = try await self.request.drive(link.item.drive).revoke(link)
             guard isRevoked else { throw DAVProblem.notFound }
         }
     }
@@ -296,12 +270,11 @@ struct OCSShareOperations {
 
     private func isKnown(_ name: UserName, _ kind: Kind) async throws -> Bool {
         do {
-            let (drives, deadline) = (self.request.drives, self.request.deadline)
             if kind == .team {
-                _ = try await drives.query(TeamQuery(name), deadline: deadline)
+                _ = try await self.request.query(TeamQuery(name))
                 return true
             }
-            return try await !drives.query(UserQuery(name), deadline: deadline).isRemoved
+            return try await !self.request.query(UserQuery(name)).isRemoved
         } catch DriveRefusal.noSuchItem {
             return false
         }

@@ -142,8 +142,7 @@ struct DesktopDevice: SyncDevice {
 
     /// Gives a folder and its ancestors new ETags without changing its contents.
     func renewETag(of folder: Item) async throws {
-        let (subject, deadline) = (self.request.subject, self.request.deadline)
-        let drive = self.request.drives.drive(self.drive, for: subject, deadline: deadline)
+        let drive = try self.request.drive(self.drive)
         do {
             let renewed = try await drive.setProperties(
                 folder.properties, of: ItemPath(from: folder.number),

@@ -135,8 +135,7 @@ package enum FileMethods {
         _ body: SHA1Body, _ upload: DriveAccess.Upload, _ request: DAVRequest
     ) async throws -> LocatedItem {
         do {
-            return try await request.drives.store(
-                body, upload, on: request.exchange.loop, deadline: request.deadline)
+            return try await request.store(body, upload)
         } catch {
             if let problem = body.problem { throw problem }
             if error as? DriveRefusal == .noSuchItem { throw DAVProblem.noFolder }

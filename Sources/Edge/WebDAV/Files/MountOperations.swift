@@ -127,7 +127,7 @@ package struct FoundMounts {
             case .success(let item): found.append(FoundMount(mount: mount, place: item.place))
             // The item was permanently deleted, or the grant was revoked or is upload-only.
             case .failure(DriveRefusal.noSuchItem), .failure(DriveRefusal.noSuchDrive): continue
-            case .failure(let failure): throw DAVProblem(of: failure)
+            case .failure(let failure): throw failure
             case nil:
                 throw DAVProblem(
                     Refusal(.internalError, cause: "a mount lookup returned no result"))

@@ -69,8 +69,7 @@ struct SmallUpload {
         let body = SHA1Body(BytesSource(bytes), expected: sums.sha1)
         let stored: LocatedItem
         do {
-            stored = try await request.drives.store(
-                body, upload, on: request.exchange.loop, deadline: request.deadline)
+            stored = try await request.store(body, upload)
         } catch {
             if let refusal = error as? DriveRefusal, refusal != .locked { return false }
             throw body.problem ?? error

@@ -52,7 +52,7 @@ enum UploadOnlyFolders {
     ) async throws -> LocatedItem? {
         let query = UploadReceiptQuery(of: name, in: folder, for: request.subject)
         do {
-            let receipt = try await request.drives.query(query, deadline: request.deadline)
+            let receipt = try await request.query(query)
             return receipt.expires > request.drives.clusterTime ? receipt.file : nil
         } catch is DriveRefusal {
             return nil

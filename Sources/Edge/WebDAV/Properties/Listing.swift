@@ -104,8 +104,7 @@ struct Listing {
             let query = ItemChangesQuery(
                 below: self.folder, since: change, in: self.drive, for: self.request.subject,
                 start: start)
-            let request = self.request
-            let changes = try await request.drives.query(query, deadline: request.deadline)
+            let changes = try await self.request.query(query)
             guard changes.isComplete, missed.count <= Self.pageItems,
                 self.listed.count < Self.maxRememberedItems
             else {

@@ -59,8 +59,7 @@ enum PropertyMethods {
     /// if the user can see only part of the drive.
     static func availableBytes(in drive: BucketName, _ request: DAVRequest) async throws -> Int64? {
         do {
-            let use = try await request.drives
-                .drive(drive, for: request.subject, deadline: request.deadline).usage()
+            let use = try await request.drive(drive).usage()
             return use.row.freeBytes(beside: use.root).map { Int64(clamping: $0) }
                 ?? ClientQuirks(request.head).unlimitedQuota
         } catch is DriveRefusal {

@@ -1,0 +1,38 @@
+import Catalog
+import DriveAccess
+import ObjectAccess
+import Primitives
+
+/// A request that works on drives. It supplies the subject, event loop and deadline of each call.
+///
+/// Errors are those of `DriveAccess`.
+package protocol DriveRequest {
+    var exchange: APIExchange { get }
+    /// The drives, bound to the request's lease.
+    var drives: DriveAccess { get }
+    /// The identity that drives check permissions against.
+    var subject: Subject { get throws }
+}
+
+extension DriveRequest {
+    /// The deadline for a call that starts now.
+    package var deadline: Instant { self.exchange.deadline }
+
+    /// Returns a handle on a drive, for the request's user.
+    package func drive(_ name: BucketName) throws -> DriveHandle {
+        let exchange = self.exchange
+        return self.drives.drive(name, for: try self.subject, deadline: exchange.deadline)
+    }
+
+    /// Runs a query on the group of a drive or user.
+    package func query<Q: Query>(_ query: Q) async throws -> Q.Answer {
+        try await self.drives.query(query, deadline: self.deadline)
+    }
+
+    /// Stores a file, and returns once it is durable.
+    package func store(
+        _ body: any BodySource, _ upload: DriveAccess.Upload
+    ) async throws -> LocatedItem {
+        try await self.drives.store(body, upload, on: self.exchange.loop, deadline: self.deadline)
+    }
+}
