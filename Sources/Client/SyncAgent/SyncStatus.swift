@@ -19,32 +19,19 @@ package struct SyncStatus: Equatable, Sendable {
     }
 
     /// A large file in transit.
-    package struct Transfer: Equatable, Sendable {
+    @Memberwise package struct Transfer: Equatable, Sendable {
         package var path: String
         package var isUpload: Bool
         package var doneBytes: UInt64
         package var totalBytes: UInt64
-
-        package init(path: String, isUpload: Bool, doneBytes: UInt64, totalBytes: UInt64) {
-            self.path = path
-            self.isUpload = isUpload
-            self.doneBytes = doneBytes
-            self.totalBytes = totalBytes
-        }
     }
 
     /// A file or folder that is not synced, and why.
-    package struct Problem: Equatable, Sendable {
+    @Memberwise package struct Problem: Equatable, Sendable {
         package var path: String
         /// A stable identifier, such as `name-collision`, `disk-full` or the server's `locked`.
         package var code: String
         package var message: String
-
-        package init(path: String, code: String, message: String) {
-            self.path = path
-            self.code = code
-            self.message = message
-        }
     }
 
     package var state = State.scanning

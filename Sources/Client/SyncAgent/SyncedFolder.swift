@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 
 /// The settings of a folder that this device syncs.
-package struct SyncedFolder: Codable, Equatable, Sendable {
+@Memberwise package struct SyncedFolder: Codable, Equatable, Sendable {
     /// The local folder's absolute path, without symbolic links.
     package let path: String
     package let remotePath: String
@@ -17,11 +17,6 @@ package struct SyncedFolder: Codable, Equatable, Sendable {
     package var isPaused = false
 
     private static let maxNameBytes = 32
-
-    package init(path: String, remotePath: String) {
-        self.path = path
-        self.remotePath = remotePath
-    }
 
     /// A unique name for the folder's files and its service, such as `Documents-5f3a09c1`.
     package var id: String {

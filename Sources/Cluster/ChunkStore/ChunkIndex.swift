@@ -17,7 +17,7 @@ import Primitives
 /// Rows and watermark change in one batch. A crash leaves a prefix of the batches, so the watermark
 /// is never ahead of the rows.
 package struct ChunkIndex: Sendable {
-    package struct Location: Equatable, Sendable {
+    @Memberwise package struct Location: Equatable, Sendable {
         var segment: UInt64
         /// The offset of the record's header.
         var offset: UInt64
@@ -25,18 +25,6 @@ package struct ChunkIndex: Sendable {
         var frameCount: UInt16
         var slot: Slot
         var storedAt: Timestamp
-
-        init(
-            segment: UInt64, offset: UInt64, sealedBytes: UInt32, frameCount: UInt16, slot: Slot,
-            storedAt: Timestamp
-        ) {
-            self.segment = segment
-            self.offset = offset
-            self.sealedBytes = sealedBytes
-            self.frameCount = frameCount
-            self.slot = slot
-            self.storedAt = storedAt
-        }
 
         init(_ record: SegmentFormat.Record, _ segment: UInt64, _ offset: UInt64) {
             self.init(

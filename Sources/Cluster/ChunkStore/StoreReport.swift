@@ -3,19 +3,12 @@ import Primitives
 /// The result of verifying a store's directory.
 package struct StoreReport: Equatable, Sendable {
     /// A chunk whose record is corrupt or missing.
-    package struct BadChunk: Equatable, Sendable {
+    @Memberwise package struct BadChunk: Equatable, Sendable {
         package let name: ChunkName
         package let segment: UInt64
         package let offset: UInt64
         /// The corrupt frames. Empty if the record is missing.
         package let frames: [Int]
-
-        package init(name: ChunkName, segment: UInt64, offset: UInt64, frames: [Int]) {
-            self.name = name
-            self.segment = segment
-            self.offset = offset
-            self.frames = frames
-        }
     }
 
     /// The maximum length of `bad`. `badChunks` counts all of them.

@@ -37,17 +37,11 @@ import Wire
 }
 
 /// The cache of an edge or a cache node, for administrators.
-package struct CacheOverview: Sendable {
-    package let record: NodeRecord
+@Memberwise package struct CacheOverview: Sendable {
+    @Label("_") package let record: NodeRecord
     package let isUp: Bool
     /// The node's latest report, however old. It is all zeros if there is none.
     package let report: CacheReport
-
-    package init(_ record: NodeRecord, isUp: Bool, report: CacheReport) {
-        self.record = record
-        self.isUp = isUp
-        self.report = report
-    }
 
     package var role: String { self.record.roles.contains(.cache) ? "cache" : "edge" }
 }

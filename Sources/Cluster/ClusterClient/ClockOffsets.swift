@@ -97,15 +97,10 @@ package struct ClockOffsets: Equatable, Sendable {
 }
 
 /// A wall clock reading and its offset from cluster time.
-package struct ClockVerdict: Equatable, Sendable {
+@Memberwise package struct ClockVerdict: Equatable, Sendable {
     package let wall: Timestamp
     /// How far the clock is ahead of the median, or `nil` if too few clocks are known.
     package let offset: Duration?
-
-    package init(wall: Timestamp, offset: Duration?) {
-        self.wall = wall
-        self.offset = offset
-    }
 
     /// Whether the skew is known to exceed `ClockOffsets.leaderLimit`.
     package var mustNotLead: Bool { self.isOff(by: ClockOffsets.leaderLimit) }

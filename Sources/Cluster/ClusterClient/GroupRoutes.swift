@@ -4,16 +4,11 @@ import Primitives
 /// value.
 package struct GroupRoutes: Sendable {
     /// The path of one call.
-    package struct Route: Equatable, Sendable {
+    @Memberwise package struct Route: Equatable, Sendable {
         /// The node that should answer.
-        package let node: NodeID
+        @Label("_") package let node: NodeID
         /// The voter that forwards the call, or `nil` to call `node` directly.
-        package let forwarder: NodeID?
-
-        package init(_ node: NodeID, via forwarder: NodeID? = nil) {
-            self.node = node
-            self.forwarder = forwarder
-        }
+        @Label("via") package private(set) var forwarder: NodeID?
 
         /// The node to which the caller connects.
         package var firstHop: NodeID { self.forwarder ?? self.node }

@@ -20,17 +20,11 @@ public struct BlockKey: Hashable, Sendable {
 /// then anyway. Eviction is by SIEVE.
 package struct DiskIndex: Sendable {
     /// A block on disk.
-    package struct Entry: Equatable, Sendable {
-        package let key: BlockKey
+    @Memberwise package struct Entry: Equatable, Sendable {
+        @Label("_") package let key: BlockKey
         package let sizeBytes: Int
         /// A hash by which the block's chunk can be found, or `nil`.
-        package let label: UInt64?
-
-        package init(_ key: BlockKey, sizeBytes: Int, label: UInt64? = nil) {
-            self.key = key
-            self.sizeBytes = sizeBytes
-            self.label = label
-        }
+        package private(set) var label: UInt64?
     }
 
     private struct Request: Hashable {

@@ -1,18 +1,15 @@
+import Primitives
+
 /// Sizes a cache so that its process stays within a memory limit, like Ceph's `osd_memory_target`.
 ///
 /// The cache gets what the rest of the process leaves free. Measuring that, instead of adding up
 /// budgets, also accounts for libraries, connections and fragmentation.
 package struct MemoryGovernor: Sendable {
-    package struct Decision: Equatable, Sendable {
+    @Memberwise package struct Decision: Equatable, Sendable {
         /// The cache's new capacity, or `nil` to keep it.
         package var capacityBytes: Int?
         /// Whether the allocator should then return its free memory to the system.
         package var releasesFreeMemory: Bool
-
-        package init(capacityBytes: Int?, releasesFreeMemory: Bool) {
-            self.capacityBytes = capacityBytes
-            self.releasesFreeMemory = releasesFreeMemory
-        }
     }
 
     /// The time between two measurements.

@@ -90,14 +90,9 @@ package struct CopyCandidate: Equatable, Sendable {
 /// Tail at Scale", 2013).
 package struct ChunkRead: Sendable {
     /// A request for the caller to send.
-    package struct Request: Equatable, Sendable {
-        package let node: NodeID
-        package let frames: Range<Int>
-
-        package init(_ node: NodeID, _ frames: Range<Int>) {
-            self.node = node
-            self.frames = frames
-        }
+    @Memberwise package struct Request: Equatable, Sendable {
+        @Label("_") package let node: NodeID
+        @Label("_") package let frames: Range<Int>
     }
 
     /// The state of the read.

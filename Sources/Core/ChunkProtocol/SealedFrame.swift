@@ -4,7 +4,7 @@ import Primitives
 /// checksum.
 ///
 /// Lengths vary because a frame may be compressed before it is encrypted.
-package struct SealedFrame: Equatable, Sendable {
+@Memberwise package struct SealedFrame: Equatable, Sendable {
     /// The encrypted length, including the authentication tag.
     package let sealedBytes: UInt32
     /// The CRC-32C of the encrypted bytes, computed once, on the node that encrypts them.
@@ -15,11 +15,6 @@ package struct SealedFrame: Equatable, Sendable {
         UInt32(
             SealedLayout.tagBytes + 1)...UInt32(
             SealedLayout.frameBytes + SealedLayout.tagBytes)
-
-    package init(sealedBytes: UInt32, checksum: UInt32) {
-        self.sealedBytes = sealedBytes
-        self.checksum = checksum
-    }
 
     package init(_ sealed: UnsafeRawBufferPointer) {
         self.init(sealedBytes: UInt32(sealed.count), checksum: CRC32C.of(sealed))

@@ -97,13 +97,9 @@ package enum SegmentFormat {
 
     /// A record of deletions.
     package struct Tombstones: Equatable, Sendable {
-        package struct Chunk: Equatable, Sendable {
+        @Memberwise package struct Chunk: Equatable, Sendable {
             package let name: ChunkName
             package let slot: Slot
-            package init(name: ChunkName, slot: Slot) {
-                self.name = name
-                self.slot = slot
-            }
         }
 
         package let deletedAt: Timestamp

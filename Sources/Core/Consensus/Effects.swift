@@ -45,22 +45,16 @@ package struct Effects: Sendable {
 }
 
 /// A message and its destination.
-package struct Outgoing: Hashable, Sendable {
+@Memberwise package struct Outgoing: Hashable, Sendable {
     package let to: NodeID
     package let message: RaftMessage
     /// Whether the message may be delayed by up to a heartbeat interval, so that it can be batched
     /// with others to the same node.
-    package let canWait: Bool
-
-    package init(to: NodeID, message: RaftMessage, canWait: Bool = false) {
-        self.to = to
-        self.message = message
-        self.canWait = canWait
-    }
+    package private(set) var canWait: Bool = false
 }
 
 /// State to persist, and the messages that must wait until it is durable.
-package struct LogWrite: Sendable {
+@Memberwise package struct LogWrite: Sendable {
     /// Consecutive entries, which replace all stored entries from the first one's index on.
     package let entries: [Entry]
     package let hardState: HardState?
@@ -71,32 +65,18 @@ package struct LogWrite: Sendable {
     /// The token to pass to `RaftInput.persisted` after sending the messages.
     package let token: WriteToken
 
-    package init(
-        entries: [Entry], hardState: HardState?, messages: [Outgoing], token: WriteToken
-    ) {
-        self.entries = entries
-        self.hardState = hardState
-        self.messages = messages
-        self.token = token
-    }
-
     /// Whether there is nothing to write, so that the messages only wait for earlier writes.
     package var isEmpty: Bool { self.entries.isEmpty && self.hardState == nil }
 }
 
 /// A snapshot offer and its sender.
-package struct OfferedSnapshot: Hashable, Sendable {
+@Memberwise package struct OfferedSnapshot: Hashable, Sendable {
     package let offer: SnapshotOffer
     package let from: NodeID
-
-    package init(offer: SnapshotOffer, from: NodeID) {
-        self.offer = offer
-        self.from = from
-    }
 }
 
 /// A request to read entries from storage on behalf of a follower.
-package struct LoadRequest: Hashable, Sendable {
+@Memberwise package struct LoadRequest: Hashable, Sendable {
     package let peer: NodeID
     /// The first index to load. The result also includes the anchor that precedes it.
     package let from: LogIndex
@@ -105,13 +85,6 @@ package struct LoadRequest: Hashable, Sendable {
     package let through: LogIndex
     /// The size at which the result may be cut short. It always includes at least one entry.
     package let limitBytes: Int
-
-    package init(peer: NodeID, from: LogIndex, through: LogIndex, limitBytes: Int) {
-        self.peer = peer
-        self.from = from
-        self.through = through
-        self.limitBytes = limitBytes
-    }
 }
 
 /// The reason why a replica refused a request.

@@ -70,7 +70,7 @@ package struct WriteToken: Hashable, Sendable {
 }
 
 /// The result of a `LoadRequest`.
-package struct LoadedEntries: Sendable {
+@Memberwise package struct LoadedEntries: Sendable {
     /// The result of reading entries from storage.
     package enum Outcome: Sendable {
         /// The anchor before the first requested entry, and consecutive entries from there, up to
@@ -85,10 +85,4 @@ package struct LoadedEntries: Sendable {
     package let peer: NodeID
     package let from: LogIndex
     package let outcome: Outcome
-
-    package init(peer: NodeID, from: LogIndex, outcome: Outcome) {
-        self.peer = peer
-        self.from = from
-        self.outcome = outcome
-    }
 }

@@ -2,17 +2,11 @@ import Primitives
 import Wire
 
 /// A message between the replicas of a group. The transport's envelope identifies the group.
-package struct RaftMessage: Hashable, Sendable {
+@Memberwise package struct RaftMessage: Hashable, Sendable {
     /// The sender's current term.
     package let term: Term
     package let from: NodeID
     package let body: Body
-
-    package init(term: Term, from: NodeID, body: Body) {
-        self.term = term
-        self.from = from
-        self.body = body
-    }
 
     /// The type and payload of a message.
     package enum Body: Hashable, Sendable {
@@ -53,42 +47,26 @@ package struct RaftMessage: Hashable, Sendable {
 }
 
 /// How far the sender's log reaches. A starting replica exchanges these with the voters.
-package struct LogSummary: Hashable, Sendable {
+@Memberwise package struct LogSummary: Hashable, Sendable {
     package let committed: LogPosition
     package let last: LogPosition
     package let wantsReply: Bool
-
-    package init(committed: LogPosition, last: LogPosition, wantsReply: Bool) {
-        self.committed = committed
-        self.last = last
-        self.wantsReply = wantsReply
-    }
 }
 
 /// A candidate's request for a vote or pre-vote (Raft thesis §3.4, §9.6).
-package struct VoteRequest: Hashable, Sendable {
+@Memberwise package struct VoteRequest: Hashable, Sendable {
     /// The position of the candidate's last entry.
     package let last: LogPosition
     /// Whether the election is a leadership transfer, in which voters respond despite having an
     /// active leader.
     package let isTransfer: Bool
-
-    package init(last: LogPosition, isTransfer: Bool) {
-        self.last = last
-        self.isTransfer = isTransfer
-    }
 }
 
 /// The response to a pre-vote request (Raft thesis §9.6).
-package struct PreVoteResponse: Hashable, Sendable {
+@Memberwise package struct PreVoteResponse: Hashable, Sendable {
     /// The term in which the pre-candidate would campaign.
     package let campaignTerm: Term
     package let granted: Bool
-
-    package init(campaignTerm: Term, granted: Bool) {
-        self.campaignTerm = campaignTerm
-        self.granted = granted
-    }
 }
 
 /// The response to a vote request.
@@ -99,19 +77,13 @@ package struct VoteResponse: Hashable, Sendable {
 }
 
 /// An AppendEntries request (Raft thesis §3.5).
-package struct Append: Hashable, Sendable {
+@Memberwise package struct Append: Hashable, Sendable {
     package let previous: LogAnchor
     /// Consecutive entries that directly follow `previous`: at most `RaftSettings.maxAppendBytes`,
     /// or a single entry.
     package let entries: [Entry]
     /// The leader's commit index.
     package let commit: LogIndex
-
-    package init(previous: LogAnchor, entries: [Entry], commit: LogIndex) {
-        self.previous = previous
-        self.entries = entries
-        self.commit = commit
-    }
 
     /// The index through which both logs match once the append is accepted.
     package var last: LogIndex { self.entries.last?.index ?? self.previous.index }
@@ -125,7 +97,7 @@ package struct AppendAccepted: Hashable, Sendable {
 }
 
 /// A response stating that the follower lacks the entry that precedes an append.
-package struct AppendRejected: Hashable, Sendable {
+@Memberwise package struct AppendRejected: Hashable, Sendable {
     /// The index of the entry before the rejected append, which identifies the append.
     package let previous: LogIndex
     /// The follower's highest position at or below `previous` whose term is at most that of the
@@ -133,49 +105,29 @@ package struct AppendRejected: Hashable, Sendable {
     package let hint: LogPosition
     /// Whether the follower's storage has lost entries, including any that it acknowledged after
     /// `hint`.
-    package let hasLostEntries: Bool
-
-    package init(previous: LogIndex, hint: LogPosition, hasLostEntries: Bool = false) {
-        self.previous = previous
-        self.hint = hint
-        self.hasLostEntries = hasLostEntries
-    }
+    package private(set) var hasLostEntries: Bool = false
 }
 
 /// A message by which the leader maintains its leadership.
-package struct Heartbeat: Hashable, Sendable {
+@Memberwise package struct Heartbeat: Hashable, Sendable {
     /// The commit index, capped at the receiver's match index.
     package let commit: LogIndex
     /// The leader's chain hash at `commit`, or `nil` if that entry is not in memory. If the
     /// receiver's hash differs, one of the logs is corrupt.
-    package let chain: UInt64?
+    package private(set) var chain: UInt64?
     /// The highest read position awaiting confirmation.
     package let readPosition: UInt64
     /// Whether the leader is waiting for the response, because a read or a lagging log depends on
     /// it. Otherwise the response may be delayed until there is something else to send.
-    package let isUrgent: Bool
-
-    package init(
-        commit: LogIndex, chain: UInt64? = nil, readPosition: UInt64, isUrgent: Bool = true
-    ) {
-        self.commit = commit
-        self.chain = chain
-        self.readPosition = readPosition
-        self.isUrgent = isUrgent
-    }
+    package private(set) var isUrgent: Bool = true
 }
 
 /// A follower's acknowledgement of a heartbeat.
-package struct HeartbeatResponse: Hashable, Sendable {
+@Memberwise package struct HeartbeatResponse: Hashable, Sendable {
     /// The read position of the heartbeat.
     package let readPosition: UInt64
     /// Whether the sender would campaign immediately on `timeoutNow`.
     package let mayTakeOver: Bool
-
-    package init(readPosition: UInt64, mayTakeOver: Bool) {
-        self.readPosition = readPosition
-        self.mayTakeOver = mayTakeOver
-    }
 }
 
 /// A snapshot that can be fetched from the sender.

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The state that a replica must persist besides its log (Raft thesis figure 3.1).
-package struct HardState: Hashable, Sendable {
+@Memberwise package struct HardState: Hashable, Sendable {
     package let term: Term
     /// The candidate that the replica voted for in `term`.
     package let vote: NodeID?
@@ -10,21 +10,14 @@ package struct HardState: Hashable, Sendable {
     package let commit: LogIndex
     /// The position where the log ended before storage lost entries, or `nil` if the log is intact.
     /// See `RaftReplica+Recovery.swift`.
-    package let recoveryTarget: LogPosition?
-
-    package init(term: Term, vote: NodeID?, commit: LogIndex, recoveryTarget: LogPosition? = nil) {
-        self.term = term
-        self.vote = vote
-        self.commit = commit
-        self.recoveryTarget = recoveryTarget
-    }
+    package private(set) var recoveryTarget: LogPosition?
 
     /// The hard state of a new replica.
     package static let initial = HardState(term: .zero, vote: nil, commit: .zero)
 }
 
 /// The log as read from storage at startup.
-package struct RestoredLog: Hashable, Sendable {
+@Memberwise package struct RestoredLog: Hashable, Sendable {
     /// The last compacted entry, or zero if there is none.
     package let truncated: LogAnchor
     /// The entry before the first of `entries`. It lies between `truncated` and the last applied
@@ -32,12 +25,6 @@ package struct RestoredLog: Hashable, Sendable {
     package let before: LogAnchor
     /// All stored entries after `before`. The caller must have verified that they are consecutive.
     package let entries: [Entry]
-
-    package init(truncated: LogAnchor, before: LogAnchor, entries: [Entry]) {
-        self.truncated = truncated
-        self.before = before
-        self.entries = entries
-    }
 
     /// The log of a new replica.
     package static let empty = RestoredLog(truncated: .zero, before: .zero, entries: [])

@@ -1,15 +1,12 @@
+import Primitives
+
 /// The byte ranges of a target file that can be copied from a source file.
 package struct CopyList: Sendable {
     /// A byte range of the target file, and where its content comes from.
-    package struct Segment: Equatable, Sendable {
+    @Memberwise package struct Segment: Equatable, Sendable {
         package var target: Range<UInt64>
         /// The offset of the same content in the source file, or `nil` for a gap between copies.
         package var source: UInt64?
-
-        package init(target: Range<UInt64>, source: UInt64?) {
-            self.target = target
-            self.source = source
-        }
     }
 
     /// Sorted by target, and without overlaps.

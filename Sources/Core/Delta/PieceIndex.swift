@@ -4,14 +4,9 @@ import Primitives
 /// The pieces of a remote file, indexed for a search at every byte offset of a local file.
 package struct PieceIndex: Sendable {
     /// A piece of the remote file.
-    package struct Piece: Equatable, Sendable {
+    @Memberwise package struct Piece: Equatable, Sendable {
         package let offset: UInt64
         package let sum: PieceSum
-
-        package init(offset: UInt64, sum: PieceSum) {
-            self.offset = offset
-            self.sum = sum
-        }
     }
 
     /// A place in the local file that has the content of a piece.

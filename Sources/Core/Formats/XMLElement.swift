@@ -1,13 +1,10 @@
-/// The expanded name of an element or attribute (Namespaces in XML 1.0).
-package struct XMLName: Hashable, Sendable {
-    /// The namespace, or an empty string if there is none.
-    package let space: String
-    package let local: String
+import Primitives
 
-    package init(_ space: String, _ local: String) {
-        self.space = space
-        self.local = local
-    }
+/// The expanded name of an element or attribute (Namespaces in XML 1.0).
+@Memberwise package struct XMLName: Hashable, Sendable {
+    /// The namespace, or an empty string if there is none.
+    @Label("_") package let space: String
+    @Label("_") package let local: String
 }
 
 /// A parsed XML element and its content.

@@ -1,12 +1,9 @@
-/// The status and headers of an outgoing response, excluding the framing headers.
-package struct OutgoingResponse: Equatable, Sendable {
-    package var status: Status
-    package var headers: HeaderBlock
+import Primitives
 
-    package init(_ status: Status, headers: HeaderBlock = HeaderBlock()) {
-        self.status = status
-        self.headers = headers
-    }
+/// The status and headers of an outgoing response, excluding the framing headers.
+@Memberwise package struct OutgoingResponse: Equatable, Sendable {
+    @Label("_") package var status: Status
+    package var headers: HeaderBlock = HeaderBlock()
 
     /// Serializes the head, including the framing headers (RFC 9112 §4).
     ///

@@ -1,5 +1,7 @@
+import Primitives
+
 /// A WebSocket frame (RFC 6455). Only small, unfragmented messages are supported.
-package struct WebSocketFrame: Equatable, Sendable {
+@Memberwise package struct WebSocketFrame: Equatable, Sendable {
     /// Raw values are the protocol's opcodes (§5.2).
     package enum Kind: UInt8, Sendable {
         case text = 1
@@ -20,13 +22,8 @@ package struct WebSocketFrame: Equatable, Sendable {
     /// The maximum payload size accepted.
     package static let payloadLimitBytes = 16 << 10
 
-    package let kind: Kind
-    package let payload: [UInt8]
-
-    package init(_ kind: Kind, _ payload: [UInt8] = []) {
-        self.kind = kind
-        self.payload = payload
-    }
+    @Label("_") package let kind: Kind
+    @Label("_") package private(set) var payload: [UInt8] = []
 
     /// The encoded frame as a server sends it, unmasked (§5.1).
     package var bytes: [UInt8] {

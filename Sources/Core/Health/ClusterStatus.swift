@@ -1,3 +1,5 @@
+import Primitives
+
 /// The whole cluster as one node sees it. It is the JSON at `/status/cluster`.
 package struct ClusterStatus: Codable, Equatable, Sendable {
     /// The node whose view this is.
@@ -53,46 +55,31 @@ package struct ClusterStatus: Codable, Equatable, Sendable {
         package var isResponding: Bool { self.state == .up || self.state == .joining }
     }
 
-    package struct Group: Codable, Equatable, Sendable {
+    @Memberwise package struct Group: Codable, Equatable, Sendable {
         package let id: UInt32
         package var voters: [UInt32]
         package var leader: UInt32?
         /// Whether it has a leader, or an election has only just begun and can succeed.
         package var hasQuorum = false
 
-        package init(id: UInt32, voters: [UInt32]) {
-            self.id = id
-            self.voters = voters
-        }
-
         var majority: Int { self.voters.count / 2 + 1 }
     }
 
-    package struct Version: Codable, Equatable, Sendable {
+    @Memberwise package struct Version: Codable, Equatable, Sendable {
         package let current: UInt16
         /// The newest version that every node supports.
         package let supported: UInt16
-
-        package init(current: UInt16, supported: UInt16) {
-            self.current = current
-            self.supported = supported
-        }
     }
 
-    package struct Backup: Codable, Equatable, Sendable {
+    @Memberwise package struct Backup: Codable, Equatable, Sendable {
         /// Negative if a clock that was ahead dated the backup.
         package let ageSeconds: Int64
         /// The age beyond which it is too old.
         package let maxAgeSeconds: UInt64
-
-        package init(ageSeconds: Int64, maxAgeSeconds: UInt64) {
-            self.ageSeconds = ageSeconds
-            self.maxAgeSeconds = maxAgeSeconds
-        }
     }
 
     /// The cache of an edge or a cache node. The bytes are those served since its process started.
-    package struct Cache: Codable, Equatable, Sendable {
+    @Memberwise package struct Cache: Codable, Equatable, Sendable {
         package let node: UInt32
         package let zone: String
         /// Either `edge` or `cache`.
@@ -105,13 +92,6 @@ package struct ClusterStatus: Codable, Equatable, Sendable {
         package var originBytes: UInt64 = 0
         package var diskUsedBytes: UInt64 = 0
         package var diskLimitBytes: UInt64 = 0
-
-        package init(node: UInt32, zone: String, role: String, isUp: Bool) {
-            self.node = node
-            self.zone = zone
-            self.role = role
-            self.isUp = isUp
-        }
     }
 
     package var isDegraded: Bool { !self.problems.isEmpty }

@@ -61,29 +61,17 @@ package struct LayoutChange: Equatable, Sendable {
 }
 
 /// A partition whose homes change.
-package struct PartitionMove: Hashable, Sendable {
+@Memberwise package struct PartitionMove: Hashable, Sendable {
     package let partition: Partition
     /// The homes that the partition loses, sorted by ID.
     package let leaving: [NodeID]
     /// The homes that the partition gains, sorted by ID.
     package let joining: [NodeID]
-
-    package init(partition: Partition, leaving: [NodeID], joining: [NodeID]) {
-        self.partition = partition
-        self.leaving = leaving
-        self.joining = joining
-    }
 }
 
 /// The number of partition copies that a node gains and loses in a layout change.
-package struct NodeChange: Hashable, Sendable {
+@Memberwise package struct NodeChange: Hashable, Sendable {
     package let node: NodeID
     package let copiesGained: Int
     package let copiesLost: Int
-
-    package init(node: NodeID, copiesGained: Int, copiesLost: Int) {
-        self.node = node
-        self.copiesGained = copiesGained
-        self.copiesLost = copiesLost
-    }
 }

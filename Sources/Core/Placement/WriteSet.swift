@@ -1,7 +1,7 @@
 package import Primitives
 
 /// The nodes to which the copies of a chunk are written.
-package struct WriteSet: Equatable, Sendable {
+@Memberwise package struct WriteSet: Equatable, Sendable {
     /// The initial targets: the live homes, followed by stand-ins for the others. The write is
     /// acknowledged once all of them, or spares in their place, have stored the chunk durably.
     package let nodes: [NodeID]
@@ -13,13 +13,6 @@ package struct WriteSet: Equatable, Sendable {
     /// Whether too few nodes are live for full replication, as in a three-node cluster with one
     /// node down. The chunk then survives fewer failures until it is repaired.
     package let isReduced: Bool
-
-    package init(nodes: [NodeID], spares: [NodeID], zoneCount: Int, isReduced: Bool) {
-        self.nodes = nodes
-        self.spares = spares
-        self.zoneCount = zoneCount
-        self.isReduced = isReduced
-    }
 }
 
 /// The result of `Layout.chooseWriteSet(for:isLive:)`.

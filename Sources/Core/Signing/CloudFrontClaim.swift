@@ -1,7 +1,7 @@
 package import Primitives
 
 /// The parts of a request that a CloudFront signature is checked against.
-package struct CloudFrontRequest: Sendable {
+@Memberwise package struct CloudFrontRequest: Sendable {
     package var method: String
     /// The host as sent by the client, including any port.
     package var host: [UInt8]
@@ -10,17 +10,6 @@ package struct CloudFrontRequest: Sendable {
     /// The client's address as seen by the edge.
     package var client: IPAddress?
     package var now: Timestamp
-
-    package init(
-        method: String, host: [UInt8], rawPath: ArraySlice<UInt8>, client: IPAddress?,
-        now: Timestamp
-    ) {
-        self.method = method
-        self.host = host
-        self.rawPath = rawPath
-        self.client = client
-        self.now = now
-    }
 }
 
 /// An unverified CloudFront signature, from a URL's query or from cookies.

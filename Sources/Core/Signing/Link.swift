@@ -151,22 +151,13 @@ package struct Link: Equatable, Sendable {
 }
 
 /// The parts of a request that a link is checked against.
-package struct LinkRequest: Sendable {
+@Memberwise package struct LinkRequest: Sendable {
     package var method: String
     /// The path in the form of `LinkPath`, not decoded.
     package var rawPath: ArraySlice<UInt8>
     /// The client's address as seen by the edge.
     package var client: IPAddress?
     package var now: Timestamp
-
-    package init(
-        method: String, rawPath: ArraySlice<UInt8>, client: IPAddress?, now: Timestamp
-    ) {
-        self.method = method
-        self.rawPath = rawPath
-        self.client = client
-        self.now = now
-    }
 }
 
 /// Signs links. Only meta nodes have the private key.

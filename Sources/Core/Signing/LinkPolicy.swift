@@ -58,33 +58,24 @@ package enum LinkPath: Hashable, Sendable {
 }
 
 /// The counters that revoke many links at once. A link is valid only while both are unchanged.
-package struct LinkEpochs: Hashable, Sendable {
+@Memberwise package struct LinkEpochs: Hashable, Sendable {
     /// The bucket's epoch, incremented to revoke all of its links.
     package var bucket: Epoch
     /// The epoch of the link's creator, changed to revoke all of that user's links.
     package var creator: Epoch
-    package init(bucket: Epoch, creator: Epoch) {
-        self.bucket = bucket
-        self.creator = creator
-    }
 }
 
 /// The user as whom a link into a drive acts. It allows only what that user may do at the time.
-package struct LinkUser: Hashable, Sendable {
+@Memberwise package struct LinkUser: Hashable, Sendable {
     package static let nameLimitBytes = 64
 
     package var name: String
     /// The SHA-256 of a session's token, if the link has that session's scope and ends with it.
     package var session: [UInt8]?
-
-    package init(name: String, session: [UInt8]?) {
-        self.name = name
-        self.session = session
-    }
 }
 
 /// The signed content of a link.
-package struct LinkPolicy: Hashable, Sendable {
+@Memberwise package struct LinkPolicy: Hashable, Sendable {
     /// The maximum path length: a bucket name, a slash and an S3 key.
     package static let pathLimitBytes = 63 + 1 + 1_024
     package static let versionLimitBytes = 64
@@ -109,21 +100,4 @@ package struct LinkPolicy: Hashable, Sendable {
     package var user: LinkUser?
     /// The SHA-256 of the only body that may be uploaded, if restricted. It requires `user`.
     package var bodySHA256: [UInt8]?
-
-    package init(
-        id: LinkID, keyID: LinkKeyID, methods: LinkMethods, path: LinkPath,
-        notBeforeSeconds: Int64, expirySeconds: Int64, epochs: LinkEpochs,
-        network: IPNetwork? = nil, bodyLimitBytes: UInt64? = nil, version: [UInt8]? = nil
-    ) {
-        self.id = id
-        self.keyID = keyID
-        self.methods = methods
-        self.path = path
-        self.notBeforeSeconds = notBeforeSeconds
-        self.expirySeconds = expirySeconds
-        self.epochs = epochs
-        self.network = network
-        self.bodyLimitBytes = bodyLimitBytes
-        self.version = version
-    }
 }

@@ -6,16 +6,11 @@
 package import Primitives
 
 /// The requirements that a cluster places on signed requests.
-package struct SigV4Rules: Sendable {
+@Memberwise package struct SigV4Rules: Sendable {
     /// The region that credential scopes must name, or `nil` to accept any.
     package var region: String?
     /// The maximum clock skew of a client, in either direction.
-    package var allowedSkew: Duration
-
-    package init(region: String? = nil, allowedSkew: Duration = .seconds(900)) {
-        self.region = region
-        self.allowedSkew = allowedSkew
-    }
+    package var allowedSkew: Duration = .seconds(900)
 }
 
 /// A parsed but unverified Signature Version 4.

@@ -1,15 +1,10 @@
 internal import Primitives
 
 /// A credential scope: one day, one region and the service `s3`.
-package struct SigV4Scope: Hashable, Sendable, CustomStringConvertible {
+@Memberwise package struct SigV4Scope: Hashable, Sendable, CustomStringConvertible {
     /// The day, as `yyyymmdd`.
     package let day: String
     package let region: String
-
-    package init(day: String, region: String) {
-        self.day = day
-        self.region = region
-    }
 
     package var description: String { "\(self.day)/\(self.region)/s3/aws4_request" }
 }

@@ -1,7 +1,7 @@
 internal import Primitives
 
 /// The parts of an HTTP request that a signature covers, exactly as sent.
-package struct SignableRequest: Hashable, Sendable {
+@Memberwise package struct SignableRequest: Hashable, Sendable {
     package struct Header: Hashable, Sendable {
         /// The name in lower case.
         package let name: String
@@ -24,16 +24,9 @@ package struct SignableRequest: Hashable, Sendable {
     /// it.
     package var bucketPrefix: [UInt8] = []
     /// The text after the first `?`, or empty if there is none.
-    package var rawQuery: [UInt8]
+    package var rawQuery: [UInt8] = []
     /// The headers in the order received. Names may repeat.
     package var headers: [Header]
-
-    package init(method: String, rawPath: [UInt8], rawQuery: [UInt8] = [], headers: [Header]) {
-        self.method = method
-        self.rawPath = rawPath
-        self.rawQuery = rawQuery
-        self.headers = headers
-    }
 
     /// Splits a request target in origin form (`/path?query`).
     package init(method: String, target: String, headers: [Header]) {

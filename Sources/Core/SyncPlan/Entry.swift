@@ -21,47 +21,30 @@ package enum Side: Hashable, Sendable {
 }
 
 /// A name in a folder. Names are equal if they differ only in Unicode normalization.
-package struct Place: Equatable, Sendable {
-    package var parent: EntryID
-    package var name: String
-
-    package init(_ parent: EntryID, _ name: String) {
-        self.parent = parent
-        self.name = name
-    }
+@Memberwise package struct Place: Equatable, Sendable {
+    @Label("_") package var parent: EntryID
+    @Label("_") package var name: String
 }
 
 /// The content of a file, or the target of a symbolic link.
-package struct Content: Equatable, Sendable {
+@Memberwise package struct Content: Equatable, Sendable {
     /// The files API's `content_hash`, or `nil` if it has not been computed.
     package var hash: [UInt8]?
     package var sizeBytes: UInt64
-    package var isLink: Bool
-
-    package init(hash: [UInt8]?, sizeBytes: UInt64, isLink: Bool = false) {
-        self.hash = hash
-        self.sizeBytes = sizeBytes
-        self.isLink = isLink
-    }
+    package var isLink: Bool = false
 }
 
 /// The state of a file or folder in one tree.
-package struct Node: Equatable, Sendable {
-    package var place: Place
+@Memberwise package struct Node: Equatable, Sendable {
+    @Label("_") package var place: Place
     /// The content, or `nil` for a folder.
     package var content: Content?
-    package var isExecutable: Bool
-
-    package init(_ place: Place, content: Content? = nil, isExecutable: Bool = false) {
-        self.place = place
-        self.content = content
-        self.isExecutable = isExecutable
-    }
+    package var isExecutable: Bool = false
 }
 
 /// What the file system reported about an entry. A different stamp means that the content must be
 /// hashed again; it never decides by itself that the content has changed.
-package struct LocalStamp: Equatable, Sendable {
+@Memberwise package struct LocalStamp: Equatable, Sendable {
     package var inode: UInt64
     /// The birth time in nanoseconds, or 0 if the file system doesn't record it.
     package var created: Int64
@@ -69,13 +52,6 @@ package struct LocalStamp: Equatable, Sendable {
     package var modified: Int64
     /// The inode's change time in nanoseconds.
     package var changed: Int64
-
-    package init(inode: UInt64, created: Int64, modified: Int64, changed: Int64) {
-        self.inode = inode
-        self.created = created
-        self.modified = modified
-        self.changed = changed
-    }
 
     /// Returns whether `other` describes the same file, rather than a new one that reuses the
     /// inode. A mistake would give the new file the old one's shares.
@@ -86,7 +62,7 @@ package struct LocalStamp: Equatable, Sendable {
 }
 
 /// What the server reported about an entry.
-package struct RemoteStamp: Equatable, Sendable {
+@Memberwise package struct RemoteStamp: Equatable, Sendable {
     /// The item's number in its drive.
     package var number: UInt64
     /// A file's version ID. It is empty for a folder.
@@ -98,18 +74,6 @@ package struct RemoteStamp: Equatable, Sendable {
     /// The server's time of the last change.
     package var updated: Timestamp
     package var updatedBy: String
-
-    package init(
-        number: UInt64, version: String, change: ChangeNumber, modified: Int64, updated: Timestamp,
-        updatedBy: String
-    ) {
-        self.number = number
-        self.version = version
-        self.change = change
-        self.modified = modified
-        self.updated = updated
-        self.updatedBy = updatedBy
-    }
 }
 
 /// A change that was sent to the server, and may have been applied even if no response came. What
@@ -129,7 +93,7 @@ package struct SentChange: Equatable, Sendable {
 }
 
 /// A file or folder in all three trees.
-package struct Entry: Equatable, Sendable {
+@Memberwise package struct Entry: Equatable, Sendable {
     package let id: EntryID
     package let isFolder: Bool
     /// The last state that both sides agreed on. A side that differs from it has changed.
@@ -152,11 +116,6 @@ package struct Entry: Equatable, Sendable {
     /// Whether the local file may be a download from before the state was dropped. It isn't stored.
     /// After a crash, this is not assumed: the user may have moved the only copy of a file here.
     var mayBeDownloaded = false
-
-    init(id: EntryID, isFolder: Bool) {
-        self.id = id
-        self.isFolder = isFolder
-    }
 
     package subscript(side: Side) -> Node? { side == .local ? self.local : self.remote }
 

@@ -1,5 +1,7 @@
+import Primitives
+
 /// An item as the server describes it.
-package struct RemoteNode: Equatable, Sendable {
+@Memberwise package struct RemoteNode: Equatable, Sendable {
     /// The parent's item number.
     package var parent: UInt64
     package var name: String
@@ -7,16 +9,6 @@ package struct RemoteNode: Equatable, Sendable {
     package var content: Content?
     package var isExecutable: Bool
     package var stamp: RemoteStamp
-
-    package init(
-        parent: UInt64, name: String, content: Content?, isExecutable: Bool, stamp: RemoteStamp
-    ) {
-        self.parent = parent
-        self.name = name
-        self.content = content
-        self.isExecutable = isExecutable
-        self.stamp = stamp
-    }
 }
 
 /// The changes of the remote tree between two consistent states.

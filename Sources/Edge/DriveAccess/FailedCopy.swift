@@ -7,7 +7,7 @@ import Primitives
 ///
 /// The partial copy goes to the trash as a whole, so that users never see an incomplete folder. It
 /// is then permanently deleted, unless it contains something that the source doesn't.
-struct FailedCopy {
+@Memberwise struct FailedCopy {
     private static let stepTimeout: Duration = .seconds(30)
 
     enum Outcome: CustomStringConvertible {
@@ -28,17 +28,10 @@ struct FailedCopy {
         }
     }
 
-    private let job: DriveJob
-    private let drives: DriveAccess
-    private let subject: Subject
-    private let loop: any EventLoop
-
-    init(_ job: DriveJob, _ drives: DriveAccess, by subject: Subject, on loop: any EventLoop) {
-        self.job = job
-        self.drives = drives
-        self.subject = subject
-        self.loop = loop
-    }
+    @Label("_") private let job: DriveJob
+    @Label("_") private let drives: DriveAccess
+    @Label("by") private let subject: Subject
+    @Label("on") private let loop: any EventLoop
 
     func remove() async throws -> Outcome {
         let (source, target) = (self.job.source, self.job.target)

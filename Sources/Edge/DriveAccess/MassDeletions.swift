@@ -11,17 +11,11 @@ package struct MassDeletion: Equatable, Sendable {
     package var users: [UserName]
 
     /// An entry in the trash.
-    package struct Entry: Equatable, Sendable {
-        package let time: Timestamp
+    @Memberwise package struct Entry: Equatable, Sendable {
+        @Label("at") package let time: Timestamp
         /// The number of deleted items: the entry itself and its descendants.
         package let items: UInt64
-        package let user: UserName
-
-        package init(at time: Timestamp, items: UInt64, by user: UserName) {
-            self.time = time
-            self.items = items
-            self.user = user
-        }
+        @Label("by") package let user: UserName
     }
 
     /// A pause this long separates two bursts.

@@ -4,17 +4,11 @@ import ObjectAccess
 import Primitives
 
 /// A cross-origin request or its preflight (Fetch Standard, "CORS protocol").
-package struct CrossOriginRequest: Equatable, Sendable {
+@Memberwise package struct CrossOriginRequest: Equatable, Sendable {
     package let origin: String
     package let method: String
     /// The lowercased names in `Access-Control-Request-Headers`. Only a preflight has them.
-    package let headers: [String]
-
-    package init(origin: String, method: String, headers: [String] = []) {
-        self.origin = origin
-        self.method = method
-        self.headers = headers
-    }
+    package private(set) var headers: [String] = []
 
     /// Returns `nil` if the request has no `Origin`, or is a preflight that names no method.
     package init?(_ head: RequestHead) {

@@ -128,18 +128,13 @@ package struct ObjectResponse: Sendable {
     }
 
     /// The position of a part within its object.
-    package struct RequestedPart: Equatable, Sendable {
+    @Memberwise package struct RequestedPart: Equatable, Sendable {
         package let range: Range<UInt64>
         /// The number of parts, or `nil` if the object was uploaded in one request and so is its
         /// own only part.
         package let partCount: Int?
         /// The part's own checksums, if they were requested.
         package var checksums: [ObjectChecksum] = []
-
-        package init(range: Range<UInt64>, partCount: Int?) {
-            self.range = range
-            self.partCount = partCount
-        }
     }
 
     private func requestedPart(

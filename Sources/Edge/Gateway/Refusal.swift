@@ -9,14 +9,9 @@ import Signing
 /// `Refusal+Errors.swift` converts the errors of lower layers.
 package struct Refusal: Error, Equatable, Sendable {
     /// A named value that accompanies the message, as in S3's error documents.
-    package struct Detail: Equatable, Sendable {
-        package let name: String
-        package let value: String
-
-        package init(_ name: String, _ value: String) {
-            self.name = name
-            self.value = value
-        }
+    @Memberwise package struct Detail: Equatable, Sendable {
+        @Label("_") package let name: String
+        @Label("_") package let value: String
     }
 
     package let kind: Kind

@@ -1,16 +1,10 @@
 import Primitives
 
 /// Identifies a request in logs: a random number of the serving process, and a counter.
-package struct RequestID: Hashable, Sendable, CustomStringConvertible {
+@Memberwise package struct RequestID: Hashable, Sendable, CustomStringConvertible {
     package let process: UInt64
     package let count: UInt64
     package let node: NodeID
-
-    package init(process: UInt64, count: UInt64, node: NodeID) {
-        self.process = process
-        self.count = count
-        self.node = node
-    }
 
     /// The value of `x-amz-request-id`, in uppercase hexadecimal like Amazon's.
     package var text: String {

@@ -8,23 +8,16 @@ import Primitives
 
 /// Decrypts the files of one drive or bucket. Each frame comes from the first copy of its chunk in
 /// which it is authentic.
-struct FileContent: Sendable {
+@Memberwise struct FileContent: Sendable {
     private enum Pieces: Sendable {
         case plain([UInt8])
         case chunks([ChunkReference])
     }
 
-    private let bucket: BucketName
+    @Label("_") private let bucket: BucketName
     private let key: SymmetricKey
-    private let view: CatalogView
-    private let export: FileExport
-
-    init(_ bucket: BucketName, key: SymmetricKey, in view: CatalogView, for export: FileExport) {
-        self.bucket = bucket
-        self.key = key
-        self.view = view
-        self.export = export
-    }
+    @Label("in") private let view: CatalogView
+    @Label("for") private let export: FileExport
 
     /// Writes a version's content, leaving holes where it is unreadable.
     ///

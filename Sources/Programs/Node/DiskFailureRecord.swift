@@ -15,7 +15,7 @@ import Primitives
 ///
 /// The file has the state on its first line, the wall-clock time of the last recovery in
 /// milliseconds (or `-`) on the second, and the reason for the exit on the rest.
-package struct DiskFailureRecord: Equatable, Sendable {
+@Memberwise package struct DiskFailureRecord: Equatable, Sendable {
     package enum State: String, Sendable {
         /// A process has failed. The next start recovers.
         case open
@@ -25,18 +25,12 @@ package struct DiskFailureRecord: Equatable, Sendable {
         case final
     }
 
-    package var state: State
+    @Label("_") package var state: State
     package var lastRecovery: Timestamp?
     package var reason: String
 
     /// A failure this soon after a recovery needs an operator.
     package static let minFailureInterval = Duration.seconds(3600)
-
-    package init(_ state: State, lastRecovery: Timestamp? = nil, reason: String) {
-        self.state = state
-        self.lastRecovery = lastRecovery
-        self.reason = reason
-    }
 
     /// Parses a record. Unrecognized text counts as an open failure, with the text as its reason.
     package init(text: String) {

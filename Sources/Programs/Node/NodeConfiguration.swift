@@ -25,40 +25,19 @@ import Primitives
 ///
 /// The file never changes. `AddressSettings` override it at each start, and the node writes the
 /// result to `running.conf`, from which operator commands learn how to reach it.
-package struct NodeConfiguration: Equatable, Sendable {
+@Memberwise package struct NodeConfiguration: Equatable, Sendable {
     package var cluster: ClusterID
     package var node: NodeID
     package var zone: String
     package var roles: NodeRoles
-    package var peer: SocketAddress
-    package var edge: SocketAddress
-    package var https: SocketAddress
-    package var admin: SocketAddress
+    package var peer: SocketAddress = AddressSettings.defaultPeer
+    package var edge: SocketAddress = AddressSettings.defaultHTTP
+    package var https: SocketAddress = AddressSettings.defaultHTTPS
+    package var admin: SocketAddress = AddressSettings.defaultAdmin
     package var peers: [NodeID: SocketAddress]
     package var voters: [NodeID]
     package var groups: [GroupID]
     package var routes: [NodeID: SocketAddress] = [:]
-
-    package init(
-        cluster: ClusterID, node: NodeID, zone: String, roles: NodeRoles,
-        peer: SocketAddress = AddressSettings.defaultPeer,
-        edge: SocketAddress = AddressSettings.defaultHTTP,
-        https: SocketAddress = AddressSettings.defaultHTTPS,
-        admin: SocketAddress = AddressSettings.defaultAdmin,
-        peers: [NodeID: SocketAddress], voters: [NodeID], groups: [GroupID]
-    ) {
-        self.cluster = cluster
-        self.node = node
-        self.zone = zone
-        self.roles = roles
-        self.peer = peer
-        self.edge = edge
-        self.https = https
-        self.admin = admin
-        self.peers = peers
-        self.voters = voters
-        self.groups = groups
-    }
 
     /// The address at which the other nodes dial this one.
     package var address: SocketAddress { self.peers[self.node] ?? self.peer.local }

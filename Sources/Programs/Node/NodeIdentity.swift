@@ -22,30 +22,15 @@ import Wire
 /// - `damaged`: see `DiskFailureRecord`.
 /// - `nodes`: see `KnownNodes`.
 /// - `running.conf`: `node.conf` with the settings of the last start applied.
-package struct NodeIdentity: Sendable {
+@Memberwise package struct NodeIdentity: Sendable {
     package var configuration: NodeConfiguration
     package let authority: String
     package let node: CertifiedKey
     package let server: CertifiedKey
-    package let intermediate: CertificateAuthority?
+    package private(set) var intermediate: CertificateAuthority?
     package let masterKeys: MasterKeyRing?
     package let bootstrap: Bootstrap?
-    package let administrator: CreateUser?
-
-    package init(
-        configuration: NodeConfiguration, authority: String, node: CertifiedKey,
-        server: CertifiedKey, intermediate: CertificateAuthority? = nil, masterKeys: MasterKeyRing?,
-        bootstrap: Bootstrap?, administrator: CreateUser? = nil
-    ) {
-        self.configuration = configuration
-        self.authority = authority
-        self.node = node
-        self.server = server
-        self.intermediate = intermediate
-        self.masterKeys = masterKeys
-        self.bootstrap = bootstrap
-        self.administrator = administrator
-    }
+    package private(set) var administrator: CreateUser?
 }
 
 extension NodeIdentity {

@@ -8,21 +8,12 @@ import Primitives
 /// addresses, and preserves the operator's other edits.
 package struct ShellVariables: Equatable, Sendable {
     /// The client-facing addresses of a node.
-    package struct Listeners: Equatable, Sendable {
+    @Memberwise package struct Listeners: Equatable, Sendable {
         package let edge: SocketAddress
         package let https: SocketAddress
         package let admin: SocketAddress
         /// Whether the node has the edge role. If not, only its admin port is listed.
-        package let isEdge: Bool
-
-        package init(
-            edge: SocketAddress, https: SocketAddress, admin: SocketAddress, isEdge: Bool = true
-        ) {
-            self.edge = edge
-            self.https = https
-            self.admin = admin
-            self.isEdge = isEdge
-        }
+        package private(set) var isEdge: Bool = true
 
         package init(_ configuration: NodeConfiguration) {
             func named(_ listener: SocketAddress) -> SocketAddress {

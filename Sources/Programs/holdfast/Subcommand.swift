@@ -1,5 +1,6 @@
 import FileClient
 import IORuntime
+import Primitives
 import Settings
 
 /// A subcommand of `holdfast`. To add one, write a file and add a line to `all`.
@@ -131,15 +132,10 @@ enum ExitStatus {
 }
 
 /// How a command failed: its message and its exit status.
-struct CommandError: Error, CustomStringConvertible {
+@Memberwise struct CommandError: Error, CustomStringConvertible {
     /// Empty if the failure has already been reported.
-    let description: String
-    let exitStatus: Int32
-
-    init(_ description: String, status: Int32) {
-        self.description = description
-        self.exitStatus = status
-    }
+    @Label("_") let description: String
+    @Label("status") let exitStatus: Int32
 
     /// Converts whatever a command throws.
     init(_ error: any Error) {

@@ -34,14 +34,10 @@ extension CertificateError: CustomStringConvertible {
 
 /// A certificate, optionally followed by its intermediate certificates, and its private key, in
 /// PEM.
+@Memberwise
 package struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, CustomReflectable {
     package let certificatePEM: String
     package let keyPEM: String
-
-    package init(certificatePEM: String, keyPEM: String) {
-        self.certificatePEM = certificatePEM
-        self.keyPEM = keyPEM
-    }
 
     /// Creates a key with a self-signed certificate, which proves only that its holder has the key.
     ///

@@ -92,16 +92,10 @@ package enum ConstantTime {
 /// lane.
 package enum Scrypt {
     /// The cost parameters. A derivation uses 128 * `blockSize` * 2^`costBits` bytes of memory.
-    package struct Cost: Hashable, Sendable {
+    @Memberwise package struct Cost: Hashable, Sendable {
         package var costBits: UInt8
         package var blockSize: UInt8
         package var parallelism: UInt8
-
-        package init(costBits: UInt8, blockSize: UInt8, parallelism: UInt8) {
-            self.costBits = costBits
-            self.blockSize = blockSize
-            self.parallelism = parallelism
-        }
     }
 
     /// The maximum memory for one derivation, regardless of the stored cost.

@@ -26,7 +26,7 @@ extension SecureChannel {
 }
 
 /// A client of the peer port that asks for a certificate. It may be anybody.
-package struct Applicant: Equatable, Sendable {
+@Memberwise package struct Applicant: Equatable, Sendable {
     /// The server name (SNI, RFC 6066 §3) by which a client identifies itself as an applicant.
     static let serverName = "enrollment.holdfast.invalid"
 
@@ -34,11 +34,6 @@ package struct Applicant: Equatable, Sendable {
     package let publicKey: [UInt8]
     /// The node that its certificate names, if that would be accepted but for its dates.
     package let certifiedNode: NodeID?
-
-    package init(publicKey: [UInt8], certifiedNode: NodeID?) {
-        self.publicKey = publicKey
-        self.certifiedNode = certifiedNode
-    }
 }
 
 /// The identity that a peer has proven.

@@ -1,13 +1,9 @@
 import Primitives
 
 /// A TCP endpoint. `host` is an IP address or, for outgoing connections, a host name.
-package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
+@Memberwise package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     package var host: String
     package var port: UInt16
-    package init(host: String, port: UInt16) {
-        self.host = host
-        self.port = port
-    }
 
     /// Parses `host:port` or `[v6]:port`. A host has no spaces or separators, so that an address
     /// from another node is safe in files and URLs.

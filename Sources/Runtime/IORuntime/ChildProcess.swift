@@ -4,7 +4,7 @@ import Primitives
 import Synchronization
 
 /// A program to run, and where its output goes. A name without a slash is looked up in PATH.
-package struct ChildCommand: Sendable {
+@Memberwise package struct ChildCommand: Sendable {
     /// The destination of a child's output.
     package enum Output: Sendable, Equatable {
         /// Shared with this process.
@@ -17,27 +17,15 @@ package struct ChildCommand: Sendable {
     }
 
     package var program: String
-    package var arguments: [String]
+    package var arguments: [String] = []
     /// The environment variables, or `nil` to inherit them.
     package var environment: [String: String]?
     /// The working directory, or `nil` to inherit it.
     package var workingDirectory: String?
     /// The content of the program's standard input.
     package var input: [UInt8] = []
-    package var output: Output
-    package var errors: Output
-
-    package init(
-        program: String, arguments: [String] = [], environment: [String: String]? = nil,
-        workingDirectory: String? = nil, output: Output = .inherited, errors: Output = .inherited
-    ) {
-        self.program = program
-        self.arguments = arguments
-        self.environment = environment
-        self.workingDirectory = workingDirectory
-        self.output = output
-        self.errors = errors
-    }
+    package var output: Output = .inherited
+    package var errors: Output = .inherited
 }
 
 /// A child process. It keeps running if this object is released.

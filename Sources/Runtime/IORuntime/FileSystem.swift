@@ -53,24 +53,14 @@ package enum FileKind: Sendable, Equatable {
 }
 
 /// The metadata of a file or directory.
-package struct FileStatus: Sendable, Equatable {
+@Memberwise package struct FileStatus: Sendable, Equatable {
     package var isDirectory: Bool
     package var sizeBytes: UInt64
-    package var modified: Timestamp
+    package var modified: Timestamp = Timestamp(milliseconds: 0)
     /// The POSIX permission bits.
-    package var permissions: UInt16
+    package var permissions: UInt16 = 0o644
     /// Identifies the file system, until it is unmounted.
-    package var device: UInt64
-    package init(
-        isDirectory: Bool, sizeBytes: UInt64, modified: Timestamp = Timestamp(milliseconds: 0),
-        permissions: UInt16 = 0o644, device: UInt64 = 0
-    ) {
-        self.isDirectory = isDirectory
-        self.sizeBytes = sizeBytes
-        self.modified = modified
-        self.permissions = permissions
-        self.device = device
-    }
+    package var device: UInt64 = 0
 }
 
 /// An open file. Offsets are explicit, so several threads may use it at once.

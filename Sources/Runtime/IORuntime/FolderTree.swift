@@ -1,3 +1,5 @@
+import Primitives
+
 /// A user's folder, in which other programs change files at any time. Every call may block.
 ///
 /// Paths are bytes relative to the root, joined by `/`; the empty path is the root. No call follows
@@ -73,19 +75,14 @@ package enum FolderEvent: Sendable, Equatable {
 }
 
 /// Identifies a file across renames. File systems reuse inode numbers at once, but not birth times.
-package struct FileIdentity: Sendable, Hashable {
+@Memberwise package struct FileIdentity: Sendable, Hashable {
     package var inode: UInt64
     /// The birth time, or 0 if the file system doesn't record it.
     package var createdNanoseconds: Int64
-
-    package init(inode: UInt64, createdNanoseconds: Int64) {
-        self.inode = inode
-        self.createdNanoseconds = createdNanoseconds
-    }
 }
 
 /// The metadata of an entry in a `FolderTree`. Times are in nanoseconds since 1970.
-package struct EntryStatus: Sendable, Equatable {
+@Memberwise package struct EntryStatus: Sendable, Equatable {
     package var kind: FileKind
     package var identity: FileIdentity
     /// The size of a file or of a link's target, and 0 for anything else.
@@ -98,27 +95,10 @@ package struct EntryStatus: Sendable, Equatable {
     /// Whether it is a file with further names, for which its changes cause no events.
     package var hasHardLinks = false
     package var isMountPoint = false
-
-    package init(
-        kind: FileKind, identity: FileIdentity, sizeBytes: UInt64, modifiedNanoseconds: Int64,
-        changedNanoseconds: Int64, isExecutable: Bool
-    ) {
-        self.kind = kind
-        self.identity = identity
-        self.sizeBytes = sizeBytes
-        self.modifiedNanoseconds = modifiedNanoseconds
-        self.changedNanoseconds = changedNanoseconds
-        self.isExecutable = isExecutable
-    }
 }
 
 /// A name in a folder, with its metadata.
-package struct FolderEntry: Sendable, Equatable {
+@Memberwise package struct FolderEntry: Sendable, Equatable {
     package var name: [UInt8]
     package var status: EntryStatus
-
-    package init(name: [UInt8], status: EntryStatus) {
-        self.name = name
-        self.status = status
-    }
 }

@@ -3,16 +3,10 @@ import Primitives
 
 /// A job for a sandboxed child process, which runs this executable with `arguments`. It writes
 /// records, each after its length as 32 bits in little-endian order.
-package struct IsolatedWork: Sendable {
-    package let arguments: [String]
-    package let input: [UInt8]
+@Memberwise package struct IsolatedWork: Sendable {
+    @Label("_") package let arguments: [String]
+    @Label("on") package let input: [UInt8]
     package let outputLimitBytes: Int
-
-    package init(_ arguments: [String], on input: [UInt8], outputLimitBytes: Int) {
-        self.arguments = arguments
-        self.input = input
-        self.outputLimitBytes = outputLimitBytes
-    }
 }
 
 /// The outcome of `Environment.isolate`.

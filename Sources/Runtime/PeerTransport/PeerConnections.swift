@@ -6,22 +6,12 @@ import Telemetry
 import Wire
 
 /// A node's identity, and the TLS configuration that proves it.
-package struct PeerCredentials: Sendable {
+@Memberwise package struct PeerCredentials: Sendable {
     package var node: NodeID
     package var cluster: ClusterID
     package var security: any ChannelSecurity
     /// The address that the node announces to the peers that it dials.
     package var address: SocketAddress?
-
-    package init(
-        node: NodeID, cluster: ClusterID, security: any ChannelSecurity,
-        address: SocketAddress? = nil
-    ) {
-        self.address = address
-        self.node = node
-        self.cluster = cluster
-        self.security = security
-    }
 }
 
 /// A node's connections to its peers. It makes calls over two lanes per peer, serves the peers'

@@ -8,37 +8,24 @@ import IORuntime
 import Primitives
 
 /// A request to another node. The transport does not interpret its kind or bytes.
-package struct PeerRequest: Sendable, Equatable {
+@Memberwise package struct PeerRequest: Sendable, Equatable {
     package var kind: UInt16
     /// The encoded request, at most `PeerLimits.headLimitBytes`.
     package var head: [UInt8]
     /// Bulk data, sent as one sequence of bytes. The boundaries between pieces are not preserved.
-    package var body: [[UInt8]]
+    package var body: [[UInt8]] = []
     /// Whether the body is already encrypted, so that the transport only authenticates it. The
     /// receiver does not see this flag.
-    package var isSealed: Bool
-
-    package init(kind: UInt16, head: [UInt8], body: [[UInt8]] = [], isSealed: Bool = false) {
-        self.kind = kind
-        self.head = head
-        self.body = body
-        self.isSealed = isSealed
-    }
+    package var isSealed: Bool = false
 }
 
 /// The response to a `PeerRequest`.
-package struct PeerResponse: Sendable, Equatable {
-    package var head: [UInt8]
+@Memberwise package struct PeerResponse: Sendable, Equatable {
+    package var head: [UInt8] = []
     /// Bulk data, which may be received in several pieces.
-    package var body: [[UInt8]]
+    package var body: [[UInt8]] = []
     /// Whether the body is already encrypted. See `PeerRequest.isSealed`.
-    package var isSealed: Bool
-
-    package init(head: [UInt8] = [], body: [[UInt8]] = [], isSealed: Bool = false) {
-        self.head = head
-        self.body = body
-        self.isSealed = isSealed
-    }
+    package var isSealed: Bool = false
 }
 
 /// A responder's result: a response or a refusal.
@@ -49,16 +36,11 @@ package enum PeerReply: Sendable, Equatable {
 }
 
 /// The authenticated sender of a call or message.
-package struct Caller: Sendable, Equatable {
-    package let node: NodeID
+@Memberwise package struct Caller: Sendable, Equatable {
+    @Label("_") package let node: NodeID
     /// The roles in the node's certificate. They are empty if it states none, and for a node's
     /// calls to itself.
     package let roles: NodeRoles
-
-    package init(_ node: NodeID, roles: NodeRoles) {
-        self.node = node
-        self.roles = roles
-    }
 }
 
 /// Serves a node's incoming calls and messages, including those from itself.

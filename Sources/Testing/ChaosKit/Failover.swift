@@ -16,31 +16,19 @@ package struct Failover: Sendable {
     }
 
     /// The scenario's parameters.
-    package struct Plan: Sendable {
+    @Memberwise package struct Plan: Sendable {
         package var kills: Int
         package var pauses: Int
-
-        package init(kills: Int, pauses: Int) {
-            self.kills = kills
-            self.pauses = pauses
-        }
     }
 
     /// The failure of one leader.
-    package struct Outage: Sendable {
+    @Memberwise package struct Outage: Sendable {
         package let fault: Fault
         package let node: NodeID
         package let ledGroups: [UInt32]
         /// The time until every bucket had acknowledged a write, or `nil` if that exceeded
         /// `recoveryTimeout`.
         package let recovery: Duration?
-
-        package init(fault: Fault, node: NodeID, ledGroups: [UInt32], recovery: Duration?) {
-            self.fault = fault
-            self.node = node
-            self.ledGroups = ledGroups
-            self.recovery = recovery
-        }
     }
 
     /// The time between two faults, with all nodes up.

@@ -8,14 +8,9 @@ import Primitives
 /// at a time and then two at once.
 package struct KillNodes: Sendable {
     /// The scenario's parameters.
-    package struct Plan: Sendable {
+    @Memberwise package struct Plan: Sendable {
         package var seed: UInt64
         package var span: Duration
-
-        package init(seed: UInt64, span: Duration) {
-            self.seed = seed
-            self.span = span
-        }
     }
 
     /// The time between two kills, with all nodes up.

@@ -13,7 +13,7 @@ import Primitives
 /// The nodes die with this process, however it exits.
 package actor ProcessCluster {
     /// The cluster's configuration.
-    package struct Plan: Sendable {
+    @Memberwise package struct Plan: Sendable {
         /// The path of the `holdfast` executable.
         package var program: String
         /// The cluster's directory, which must not exist yet.
@@ -24,11 +24,6 @@ package actor ProcessCluster {
         /// A command that runs in the node's directory, and then executes its further arguments.
         /// It needs `program` and `directory` to be absolute paths.
         package var launcher: [String] = []
-
-        package init(program: String, directory: String) {
-            self.program = program
-            self.directory = directory
-        }
     }
 
     private static let portTries = 20

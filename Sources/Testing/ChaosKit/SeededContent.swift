@@ -2,14 +2,9 @@ import Primitives
 
 /// Pseudorandom bytes determined by a seed and a size, so that reads can be verified without
 /// keeping what was written.
-package struct SeededContent: Hashable, Sendable {
+@Memberwise package struct SeededContent: Hashable, Sendable {
     package let seed: UInt64
     package let sizeBytes: Int
-
-    package init(seed: UInt64, sizeBytes: Int) {
-        self.seed = seed
-        self.sizeBytes = sizeBytes
-    }
 
     package var bytes: [UInt8] {
         var generator = SeededGenerator(seed: self.seed)

@@ -1,5 +1,7 @@
+import Primitives
+
 /// One client operation on an object, with its outcome.
-package struct ObjectOperation: Sendable, Equatable {
+@Memberwise package struct ObjectOperation: Sendable, Equatable {
     /// A put's precondition on the current value.
     package enum Condition: Sendable, Hashable {
         case none
@@ -37,18 +39,11 @@ package struct ObjectOperation: Sendable, Equatable {
         case unknown
     }
 
-    package let action: Action
-    package let outcome: Outcome
+    @Label("_") package let action: Action
+    @Label("_") package let outcome: Outcome
     /// The sequence number of the call among all events of the run; `end` is that of the return.
     package let call: Int
     package let end: Int
-
-    package init(_ action: Action, _ outcome: Outcome, call: Int, end: Int) {
-        self.action = action
-        self.outcome = outcome
-        self.call = call
-        self.end = end
-    }
 
     /// The last time at which the operation can take effect.
     var latestEffect: Int { self.outcome == .unknown ? .max : self.end }

@@ -1,7 +1,8 @@
+import Primitives
 import SimulatedRuntime
 
 /// A crash to inject into a scenario: which machines, how, and at which step.
-package struct CrashPoint: Sendable, Equatable {
+@Memberwise package struct CrashPoint: Sendable, Equatable {
     /// Which machines crash, and how.
     package enum Mode: Sendable, Equatable {
         case killed(machine: Int)
@@ -10,14 +11,9 @@ package struct CrashPoint: Sendable, Equatable {
         case allPowerCut
     }
 
-    package let mode: Mode
+    @Label("_") package let mode: Mode
     /// The first step that the crashing machines don't take, counted from 1.
     package let step: Int
-
-    package init(_ mode: Mode, step: Int) {
-        self.mode = mode
-        self.step = step
-    }
 
     func victims(in cluster: SimulatedCluster) -> [SimulatedNode] {
         switch self.mode {

@@ -10,16 +10,11 @@ import Telemetry
 
 /// A client of one bucket. Each request goes through a chosen node, either by calling
 /// `ObjectAccess` in that node's process or as a signed S3 request over HTTP.
-package struct SimulatedClient: Sendable {
-    package let cluster: SimulatedCluster
+@Memberwise package struct SimulatedClient: Sendable {
+    @Label("_") package let cluster: SimulatedCluster
     package let bucket: BucketName
     /// The timeout of a request, on the clock of the node that serves it.
     package var requestTimeout: Duration = .seconds(15)
-
-    package init(_ cluster: SimulatedCluster, bucket: BucketName) {
-        self.cluster = cluster
-        self.bucket = bucket
-    }
 
     /// The result of a request, or `nil` if its outcome is unknown because the node crashed or
     /// hung.

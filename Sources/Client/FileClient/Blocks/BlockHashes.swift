@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 
 /// The SHA-256 of each block of a file. A block is 4 MiB, or the rest of the file.
-package struct BlockHashes: Equatable, Sendable {
+@Memberwise package struct BlockHashes: Equatable, Sendable {
     package static let blockBytes: UInt64 = 4 << 20
     /// The number of blocks that are read and hashed at the same time.
     private static let concurrentBlocks = 4
@@ -11,11 +11,6 @@ package struct BlockHashes: Equatable, Sendable {
     package var sizeBytes: UInt64
     /// An empty file has no blocks.
     package var blocks: [[UInt8]]
-
-    package init(sizeBytes: UInt64, blocks: [[UInt8]]) {
-        self.sizeBytes = sizeBytes
-        self.blocks = blocks
-    }
 
     package init(bytes: [UInt8]) {
         let size = Int(Self.blockBytes)

@@ -13,17 +13,17 @@ package struct SignedLink: Equatable, Sendable {
 }
 
 /// The terms of a new signed link.
-package struct LinkTerms: Sendable {
+@Memberwise package struct LinkTerms: Sendable {
     package enum Scope: String, Sendable {
         case exact
         /// Everything in the folder of that name.
         case prefix
     }
 
-    package var path: RemotePath
-    package var scope: Scope
+    @Label("_") package var path: RemotePath
+    package var scope: Scope = .exact
     /// The allowed methods in uppercase, such as `GET` and `PUT`.
-    package var methods: [String]
+    package var methods: [String] = ["GET"]
     package var expiresInSeconds: Int64
     /// The delay before the link becomes valid.
     package var startsInSeconds: Int64 = 0
@@ -38,16 +38,6 @@ package struct LinkTerms: Sendable {
     package static let expiresRange: ClosedRange<Int64> = 1...604_800
     /// The maximum number of links per call.
     package static let maxLinks = 1_000_000
-
-    package init(
-        _ path: RemotePath, scope: Scope = .exact, methods: [String] = ["GET"],
-        expiresInSeconds: Int64
-    ) {
-        self.path = path
-        self.scope = scope
-        self.methods = methods
-        self.expiresInSeconds = expiresInSeconds
-    }
 
     /// The query parameters of the request.
     var query: [(String, String)] {

@@ -5,19 +5,12 @@ import Primitives
 import Signing
 
 /// A part that has been uploaded.
-package struct UploadedPart: Equatable, Sendable {
+@Memberwise package struct UploadedPart: Equatable, Sendable {
     package let number: Int
     package let etag: String
     package let sizeBytes: UInt64
     /// The SHA-256 in Base64, or empty if the upload has no checksums.
     package let sha256: String
-
-    package init(number: Int, etag: String, sizeBytes: UInt64, sha256: String) {
-        self.number = number
-        self.etag = etag
-        self.sizeBytes = sizeBytes
-        self.sha256 = sha256
-    }
 }
 
 /// One page of the parts of an upload (S3's ListParts).

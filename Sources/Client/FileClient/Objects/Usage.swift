@@ -1,17 +1,11 @@
 import Primitives
 
 /// The number and size of the objects in a folder or bucket.
-package struct Usage: Equatable, Sendable {
+@Memberwise package struct Usage: Equatable, Sendable {
     /// The folder's name with a trailing slash, or the bucket's name.
     package let name: String
-    package internal(set) var objects: Int
-    package internal(set) var sizeBytes: UInt64
-
-    package init(name: String, objects: Int = 0, sizeBytes: UInt64 = 0) {
-        self.name = name
-        self.objects = objects
-        self.sizeBytes = sizeBytes
-    }
+    package internal(set) var objects: Int = 0
+    package internal(set) var sizeBytes: UInt64 = 0
 }
 
 /// Totals a listing by folder. Memory use grows only with the depth, because the objects of a

@@ -1,7 +1,8 @@
 import Formats
+import Primitives
 
 /// A version or a delete marker in a listing.
-package struct RemoteVersion: Hashable, Sendable {
+@Memberwise package struct RemoteVersion: Hashable, Sendable {
     package let key: String
     package let version: String
     package let isLatest: Bool
@@ -9,18 +10,6 @@ package struct RemoteVersion: Hashable, Sendable {
     package let sizeBytes: UInt64
     /// The time as formatted by the edge: `2026-01-31T12:00:00.000Z`.
     package let lastModified: String
-
-    package init(
-        key: String, version: String, isLatest: Bool, isDeleted: Bool, sizeBytes: UInt64,
-        lastModified: String
-    ) {
-        self.key = key
-        self.version = version
-        self.isLatest = isLatest
-        self.isDeleted = isDeleted
-        self.sizeBytes = sizeBytes
-        self.lastModified = lastModified
-    }
 }
 
 /// One page of a bucket's versions (S3's ListObjectVersions), sorted by key and then newest first.

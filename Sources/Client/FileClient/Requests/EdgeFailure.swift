@@ -1,6 +1,7 @@
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import Primitives
 
 /// The reason why one attempt failed, which determines how it is retried.
 package enum EdgeFailure: Error, Equatable, Sendable {
@@ -20,16 +21,10 @@ package enum EdgeFailure: Error, Equatable, Sendable {
 }
 
 /// A failed attempt at an edge, with the error that the edge returned, if any.
-package struct FailedAttempt: Equatable, Sendable {
+@Memberwise package struct FailedAttempt: Equatable, Sendable {
     package let edge: EdgeAddress
     package let failure: EdgeFailure
     package let reason: EdgeRefusal?
-
-    package init(edge: EdgeAddress, failure: EdgeFailure, reason: EdgeRefusal?) {
-        self.edge = edge
-        self.failure = failure
-        self.reason = reason
-    }
 }
 
 extension EdgeFailure {

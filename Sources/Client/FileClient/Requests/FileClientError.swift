@@ -73,17 +73,11 @@ package enum FileClientError: Error, Equatable, Sendable {
 }
 
 /// An error response from an edge.
-package struct EdgeRefusal: Error, Equatable, Sendable {
+@Memberwise package struct EdgeRefusal: Error, Equatable, Sendable {
     package let status: UInt16
     /// The S3 error code or files API problem code, or empty if the response has none.
     package let code: String
     package let message: String
-
-    package init(status: UInt16, code: String, message: String) {
-        self.status = status
-        self.code = code
-        self.message = message
-    }
 
     /// Parses the code and message from an error body, if there is one.
     init(status: Status, body: [UInt8]) {

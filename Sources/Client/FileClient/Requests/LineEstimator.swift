@@ -1,16 +1,11 @@
 import Primitives
 
 /// How to divide a transfer into requests on the line as it was last measured.
-package struct Pace: Equatable, Sendable {
+@Memberwise package struct Pace: Equatable, Sendable {
     /// The size of a request's or response's body, from 64 KiB to 16 MiB.
     package var requestBytes: Int
     /// The number of concurrent requests, from 1 to 16.
     package var requestsInFlight: Int
-
-    package init(requestBytes: Int, requestsInFlight: Int) {
-        self.requestBytes = requestBytes
-        self.requestsInFlight = requestsInFlight
-    }
 }
 
 /// Estimates the speed of the line and of the compressor from completed work, and derives whether

@@ -2,7 +2,7 @@ import Formats
 import Primitives
 
 /// A remote folder at one moment.
-package struct FolderState: Equatable, Sendable {
+@Memberwise package struct FolderState: Equatable, Sendable {
     /// The position in the change feed.
     package var cursor: String
     /// The number of the last change to the folder or to anything below it.
@@ -11,17 +11,6 @@ package struct FolderState: Equatable, Sendable {
     package var isWritable: Bool
     /// The edge's clock when it answered.
     package var serverTime: Timestamp
-
-    package init(
-        cursor: String, change: ChangeNumber, totals: FolderTotals, isWritable: Bool,
-        serverTime: Timestamp
-    ) {
-        self.cursor = cursor
-        self.change = change
-        self.totals = totals
-        self.isWritable = isWritable
-        self.serverTime = serverTime
-    }
 }
 
 /// The result of reading the change feed to its end.

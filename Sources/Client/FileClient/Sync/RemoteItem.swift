@@ -2,65 +2,37 @@ import Formats
 import Primitives
 
 /// Where an item is in a drive.
-package struct RemotePlace: Equatable, Sendable {
+@Memberwise package struct RemotePlace: Equatable, Sendable {
     /// The item number of the folder that contains the item.
     package var parent: UInt64
     package var name: String
-
-    package init(parent: UInt64, name: String) {
-        self.parent = parent
-        self.name = name
-    }
 }
 
 /// What a drive stores about a file besides its content.
-package struct FileAttributes: Equatable, Sendable {
+@Memberwise package struct FileAttributes: Equatable, Sendable {
     /// The modification time, since the Unix epoch.
     package var modifiedNanoseconds: Int64
-    package var isExecutable: Bool
+    package var isExecutable: Bool = false
     /// Whether the file is a symbolic link, in which case its content is the link's target.
-    package var isSymbolicLink: Bool
-
-    package init(
-        modifiedNanoseconds: Int64, isExecutable: Bool = false, isSymbolicLink: Bool = false
-    ) {
-        self.modifiedNanoseconds = modifiedNanoseconds
-        self.isExecutable = isExecutable
-        self.isSymbolicLink = isSymbolicLink
-    }
+    package var isSymbolicLink: Bool = false
 }
 
 /// The totals of everything below a folder, without the folder itself.
-package struct FolderTotals: Equatable, Sendable {
-    package var files: UInt64
-    package var folders: UInt64
-    package var bytes: UInt64
-
-    package init(files: UInt64 = 0, folders: UInt64 = 0, bytes: UInt64 = 0) {
-        self.files = files
-        self.folders = folders
-        self.bytes = bytes
-    }
+@Memberwise package struct FolderTotals: Equatable, Sendable {
+    package var files: UInt64 = 0
+    package var folders: UInt64 = 0
+    package var bytes: UInt64 = 0
 }
 
 /// A file or folder in a drive.
-package struct RemoteItem: Equatable, Sendable {
+@Memberwise package struct RemoteItem: Equatable, Sendable {
     /// A file's current version.
-    package struct File: Equatable, Sendable {
+    @Memberwise package struct File: Equatable, Sendable {
         package var version: String
         package var sizeBytes: UInt64
         /// The API's `content_hash`, or `nil` if the server doesn't have it.
         package var contentHash: [UInt8]?
         package var attributes: FileAttributes
-
-        package init(
-            version: String, sizeBytes: UInt64, contentHash: [UInt8]?, attributes: FileAttributes
-        ) {
-            self.version = version
-            self.sizeBytes = sizeBytes
-            self.contentHash = contentHash
-            self.attributes = attributes
-        }
     }
 
     /// Identifies the item within its drive, across moves and new versions.
@@ -72,18 +44,6 @@ package struct RemoteItem: Equatable, Sendable {
     package var change: ChangeNumber
     package var updated: Timestamp
     package var updatedBy: String
-
-    package init(
-        number: UInt64, place: RemotePlace, file: File?, change: ChangeNumber, updated: Timestamp,
-        updatedBy: String
-    ) {
-        self.number = number
-        self.place = place
-        self.file = file
-        self.change = change
-        self.updated = updated
-        self.updatedBy = updatedBy
-    }
 }
 
 extension FolderTotals {

@@ -1,12 +1,9 @@
-/// Maps the keys of an object, and of the folder with its name, to their destinations.
-package struct CopyPlan: Equatable, Sendable {
-    package let source: RemotePath
-    package let destination: RemotePath
+import Primitives
 
-    package init(from source: RemotePath, to destination: RemotePath) {
-        self.source = source
-        self.destination = destination
-    }
+/// Maps the keys of an object, and of the folder with its name, to their destinations.
+@Memberwise package struct CopyPlan: Equatable, Sendable {
+    @Label("from") package let source: RemotePath
+    @Label("to") package let destination: RemotePath
 
     /// Whether the destination is inside the source folder.
     package var isIntoItself: Bool {

@@ -1,15 +1,12 @@
+import Primitives
+
 /// Selects paths by include and exclude rules. The first matching rule wins. A path that matches no
 /// rule is selected only if there are no include rules.
 package struct PathFilter: Sendable {
     /// A pattern that includes or excludes paths.
-    package struct Rule: Sendable {
-        package let pattern: PathPattern
+    @Memberwise package struct Rule: Sendable {
+        @Label("_") package let pattern: PathPattern
         package let includes: Bool
-
-        package init(_ pattern: PathPattern, includes: Bool) {
-            self.pattern = pattern
-            self.includes = includes
-        }
     }
 
     /// The filter that selects every path.

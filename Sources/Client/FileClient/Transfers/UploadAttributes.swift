@@ -3,16 +3,11 @@ import IORuntime
 import Primitives
 
 /// The file attributes that are uploaded with the content.
-struct UploadAttributes: Equatable, Sendable {
+@Memberwise struct UploadAttributes: Equatable, Sendable {
     /// The modification time, or `nil` to omit it.
     var modified: Timestamp?
     /// Whether the file is executable. Only drives store this.
     var isExecutable = false
-
-    init(modified: Timestamp? = nil, isExecutable: Bool = false) {
-        self.modified = modified
-        self.isExecutable = isExecutable
-    }
 
     init(_ status: FileStatus, keepsTime: Bool) {
         self.init(

@@ -1,20 +1,13 @@
 import Primitives
 
 /// One file to upload.
-package struct PlannedUpload: Hashable, Sendable {
+@Memberwise package struct PlannedUpload: Hashable, Sendable {
     package let path: String
     package let key: String
     /// The size when the plan was made.
     package let sizeBytes: UInt64
     /// The modification time when the plan was made, if known.
-    package let modified: Timestamp?
-
-    package init(path: String, key: String, sizeBytes: UInt64, modified: Timestamp? = nil) {
-        self.path = path
-        self.key = key
-        self.sizeBytes = sizeBytes
-        self.modified = modified
-    }
+    package private(set) var modified: Timestamp?
 }
 
 /// Assigns a key to each file, and rejects duplicate keys.

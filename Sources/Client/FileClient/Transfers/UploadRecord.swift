@@ -4,23 +4,12 @@ import Primitives
 
 /// The state with which a later run resumes a multipart upload. Only parts whose hashes still match
 /// the file are reused.
-package struct UploadRecord: Equatable, Sendable {
+@Memberwise package struct UploadRecord: Equatable, Sendable {
     package let object: RemotePath
     package let uploadID: String
     package let sizeBytes: UInt64
     package let modified: Timestamp
     package let partBytes: UInt64
-
-    package init(
-        object: RemotePath, uploadID: String, sizeBytes: UInt64, modified: Timestamp,
-        partBytes: UInt64
-    ) {
-        self.object = object
-        self.uploadID = uploadID
-        self.sizeBytes = sizeBytes
-        self.modified = modified
-        self.partBytes = partBytes
-    }
 }
 
 /// The decision on an upload left by an earlier run.

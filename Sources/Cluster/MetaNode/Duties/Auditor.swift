@@ -146,7 +146,7 @@ struct Auditor: LeaderDuty {
 }
 
 /// The result of a group's last complete audit.
-package struct AuditResult: Equatable, Sendable {
+@Memberwise package struct AuditResult: Equatable, Sendable {
     /// The applied index of the audited state.
     package let asOf: LogIndex
     package let chunks: UInt64
@@ -155,12 +155,6 @@ package struct AuditResult: Equatable, Sendable {
     package var corrected = 0
     /// The number of referenced chunks whose deletion had been authorised. Must be 0.
     package var lost = 0
-
-    package init(asOf: LogIndex, chunks: UInt64, references: UInt64) {
-        self.asOf = asOf
-        self.chunks = chunks
-        self.references = references
-    }
 }
 
 /// The metrics of the reference count audit.

@@ -64,7 +64,7 @@ struct Placer: LeaderDuty {
 }
 
 /// A group's repair progress at the leader's last check.
-package struct RepairProgress: Equatable, Sendable {
+@Memberwise package struct RepairProgress: Equatable, Sendable {
     package let ledger: RepairLedger
     /// Whether the scan for the latest layout is incomplete, so more copies may be pending.
     package let isCounting: Bool
@@ -72,15 +72,6 @@ package struct RepairProgress: Equatable, Sendable {
     package let oldest: Duration?
     /// The recent repair rate.
     package let bytesPerSecond: UInt64
-
-    package init(
-        ledger: RepairLedger, isCounting: Bool, oldest: Duration?, bytesPerSecond: UInt64
-    ) {
-        self.ledger = ledger
-        self.isCounting = isCounting
-        self.oldest = oldest
-        self.bytesPerSecond = bytesPerSecond
-    }
 }
 
 /// A moving average of the repair rate.

@@ -77,7 +77,7 @@ package struct SweepStep: Equatable, Sendable {
 }
 
 /// The criteria that select the due rows.
-package struct SweepCriteria: Sendable {
+@Memberwise package struct SweepCriteria: Sendable {
     /// The leader's clock. Log time stands still in a group without writes, until the sweep's own
     /// entry advances it.
     package let clock: ClockReading
@@ -90,18 +90,6 @@ package struct SweepCriteria: Sendable {
     package let manifestLimit: Int
     /// The nodes that were removed from the cluster.
     package let removed: [NodeID]
-
-    package init(
-        clock: ClockReading, grace: Duration, uploadTimeout: Duration, limit: Int,
-        manifestLimit: Int, removed: [NodeID]
-    ) {
-        self.clock = clock
-        self.grace = grace
-        self.uploadTimeout = uploadTimeout
-        self.limit = limit
-        self.manifestLimit = manifestLimit
-        self.removed = removed
-    }
 }
 
 extension SweepPage {

@@ -15,17 +15,11 @@ package struct TickClock: Equatable, Sendable {
     private var planned: UInt64
 
     /// The elapsed ticks, split at the heartbeat round if there was one.
-    package struct Passed: Equatable, Sendable {
-        package var beforeHeartbeat: Int
-        package var isHeartbeat: Bool
-        package var afterHeartbeat: Int
+    @Memberwise package struct Passed: Equatable, Sendable {
+        package var beforeHeartbeat: Int = 0
+        package var isHeartbeat: Bool = false
+        package var afterHeartbeat: Int = 0
         package var count: Int { self.beforeHeartbeat + self.afterHeartbeat }
-
-        package init(beforeHeartbeat: Int = 0, isHeartbeat: Bool = false, afterHeartbeat: Int = 0) {
-            self.beforeHeartbeat = beforeHeartbeat
-            self.isHeartbeat = isHeartbeat
-            self.afterHeartbeat = afterHeartbeat
-        }
     }
 
     package init(period: Duration, heartbeatTicks: UInt64, now: Instant) {

@@ -8,16 +8,10 @@ import Primitives
 /// Such a store can read its other blocks, but fails permanently when compaction reaches a bad one.
 /// So the valid rows are copied to `raft.new`, which is synced before `raft` moves to `damaged/`.
 /// After a crash, the replacement restarts if `raft` still exists, and is completed otherwise.
-struct RaftLogDirectory {
-    private let directory: String
-    private let stores: any StoreFactory
-    private let files: any FileSystem
-
-    init(_ directory: String, _ stores: any StoreFactory, _ files: any FileSystem) {
-        self.directory = directory
-        self.stores = stores
-        self.files = files
-    }
+@Memberwise struct RaftLogDirectory {
+    @Label("_") private let directory: String
+    @Label("_") private let stores: any StoreFactory
+    @Label("_") private let files: any FileSystem
 
     private var path: String { self.directory + "/raft" }
     private var newPath: String { self.directory + "/raft.new" }

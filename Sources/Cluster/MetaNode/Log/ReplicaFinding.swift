@@ -42,7 +42,7 @@ package enum ReplicaFinding: Equatable, Sendable {
 }
 
 /// Where and why a log's valid entries end early.
-package struct LogBreak: Equatable, Sendable, CustomStringConvertible {
+@Memberwise package struct LogBreak: Equatable, Sendable, CustomStringConvertible {
     package enum Cause: Equatable, Sendable {
         case missing
         case unreadable(String)
@@ -53,11 +53,6 @@ package struct LogBreak: Equatable, Sendable, CustomStringConvertible {
     /// The first index without a valid entry.
     package let index: LogIndex
     package let cause: Cause
-
-    package init(index: LogIndex, cause: Cause) {
-        self.index = index
-        self.cause = cause
-    }
 
     package var description: String {
         switch self.cause {

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The limits on truncating a log.
-package struct TruncationBounds: Sendable {
+@Memberwise package struct TruncationBounds: Sendable {
     /// The last entry that every voter's log holds.
     package let heldByAll: LogIndex
     /// The number of entries kept although every voter holds them.
@@ -12,17 +12,6 @@ package struct TruncationBounds: Sendable {
     package let sizeBound: LogIndex
     /// The last entry of a held snapshot. Later entries are kept.
     package let pin: LogIndex?
-
-    package init(
-        heldByAll: LogIndex, entriesKept: UInt64, entriesKeptForSlow: UInt64, sizeBound: LogIndex,
-        pin: LogIndex?
-    ) {
-        self.heldByAll = heldByAll
-        self.entriesKept = entriesKept
-        self.entriesKeptForSlow = entriesKeptForSlow
-        self.sizeBound = sizeBound
-        self.pin = pin
-    }
 
     /// Returns the last entry that can be truncated when the state is durable through `durable`, or
     /// zero if none can.

@@ -3,7 +3,7 @@ import Primitives
 
 /// The state of master key rotation, for operators. It comes from local replicas and may be stale,
 /// but a retired key stays retired.
-package struct MasterKeyReport: Equatable, Sendable {
+@Memberwise package struct MasterKeyReport: Equatable, Sendable {
     /// The keys that this process holds, oldest first.
     package var held: [MasterKeyID]
     /// The key state of group 0.
@@ -11,18 +11,8 @@ package struct MasterKeyReport: Equatable, Sendable {
     /// The number of secrets still wrapped by older keys, for each local group.
     package var waiting: [Waiting]
 
-    package struct Waiting: Equatable, Sendable {
+    @Memberwise package struct Waiting: Equatable, Sendable {
         package let group: GroupID
         package let secrets: UInt64
-        package init(group: GroupID, secrets: UInt64) {
-            self.group = group
-            self.secrets = secrets
-        }
-    }
-
-    package init(held: [MasterKeyID], system: MasterKeys, waiting: [Waiting]) {
-        self.held = held
-        self.system = system
-        self.waiting = waiting
     }
 }

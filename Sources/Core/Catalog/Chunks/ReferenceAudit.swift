@@ -164,16 +164,11 @@ package struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
 }
 
 /// The subset of chunks whose name hash begins with the given bits.
-package struct ReferencePart: Equatable, Sendable {
+@Memberwise package struct ReferencePart: Equatable, Sendable {
     package static let maxBits = 20
 
     package let bits: Int
     package let value: UInt32
-
-    package init(bits: Int, value: UInt32) {
-        self.bits = bits
-        self.value = value
-    }
 
     func contains(_ name: ChunkName) -> Bool {
         name.partition(partitionBits: self.bits).rawValue == self.value

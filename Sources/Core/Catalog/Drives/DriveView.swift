@@ -4,22 +4,12 @@ import Primitives
 /// Read-only access to the items and permissions of one drive.
 ///
 /// Reads throw a `StoreError` if the store fails or a row is corrupt.
-package struct DriveView {
-    let view: CatalogView
-    let name: BucketName
+@Memberwise package struct DriveView {
+    @Label("_") let view: CatalogView
+    @Label("_") let name: BucketName
     /// Modified folders whose rows haven't been written yet.
-    private let folders: ChangedFolders?
-    private let grants: GrantCache?
-
-    init(
-        _ view: CatalogView, _ name: BucketName, _ folders: ChangedFolders? = nil,
-        _ grants: GrantCache? = nil
-    ) {
-        self.grants = grants
-        self.view = view
-        self.name = name
-        self.folders = folders
-    }
+    @Label("_") private var folders: ChangedFolders?
+    @Label("_") private var grants: GrantCache?
 
     /// Decodes the drive's name from the key of any of its rows.
     static func name(ofRow key: [UInt8]) throws(StoreError) -> BucketName {

@@ -63,7 +63,7 @@ extension Command {
 }
 
 /// The static properties of a command type.
-package struct CommandRules: Sendable {
+@Memberwise package struct CommandRules: Sendable {
     /// The first byte of the encoded command. Other releases send it, so it is never changed
     /// or reused.
     package let tag: UInt8
@@ -72,20 +72,9 @@ package struct CommandRules: Sendable {
     /// `Command.proposer`.
     package let proposer: CommandProposer?
     /// Whether applying the command twice is harmless, so that it needs no session.
-    package let isIdempotent: Bool
+    package private(set) var isIdempotent: Bool = false
     /// The default value of `Command.grows`.
-    package let grows: Bool
-
-    package init(
-        tag: UInt8, scope: CommandScope, proposer: CommandProposer?, isIdempotent: Bool = false,
-        grows: Bool = false
-    ) {
-        self.tag = tag
-        self.scope = scope
-        self.proposer = proposer
-        self.isIdempotent = isIdempotent
-        self.grows = grows
-    }
+    package private(set) var grows: Bool = false
 }
 
 /// The groups that accept a command.

@@ -3,15 +3,10 @@ import Wire
 
 /// One page of a listing. It ends where its `PageBudget` is spent, so it may be short or even
 /// empty although more follows. Only `next` tells.
-package struct Page<Element, Cursor> {
-    package var items: [Element]
+@Memberwise package struct Page<Element, Cursor> {
+    @Label("_") package var items: [Element] = []
     /// Where the next page begins, or `nil` if this is the last one.
     package var next: Cursor?
-
-    package init(_ items: [Element] = [], next: Cursor? = nil) {
-        self.items = items
-        self.next = next
-    }
 
     package var hasMore: Bool { self.next != nil }
 }

@@ -5,18 +5,12 @@ import Wire
 /// The payload of a Raft entry: the rows that its commands wrote when the leader evaluated them.
 ///
 /// It is valid only at the log position for which it was evaluated, and is never proposed again.
-package struct RowEntry: Equatable, Sendable {
+@Memberwise package struct RowEntry: Equatable, Sendable {
     /// The entry's *log time*. See `GroupClock`.
     package let time: Timestamp
     package let batch: WriteBatch
     /// The cache invalidations, in the order of the changes that caused them.
-    package let invalidations: [Invalidation]
-
-    package init(time: Timestamp, batch: WriteBatch, invalidations: [Invalidation] = []) {
-        self.time = time
-        self.batch = batch
-        self.invalidations = invalidations
-    }
+    package private(set) var invalidations: [Invalidation] = []
 }
 
 /// A change that makes cached answers stale.

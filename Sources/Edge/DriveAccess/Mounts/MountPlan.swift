@@ -11,19 +11,12 @@ import Wire
 /// keeps of a revoked share becomes the user's own folder.
 package enum MountPlan {
     /// An item of another drive that should be mounted.
-    package struct Wanted: Equatable, Sendable {
-        package let item: DriveItem
-        package let name: String
+    @Memberwise package struct Wanted: Equatable, Sendable {
+        @Label("_") package let item: DriveItem
+        @Label("named") package let name: String
         /// The owner, as shown in the mount's name.
         package let from: String
         package let isFolder: Bool
-
-        package init(_ item: DriveItem, named name: String, from: String, isFolder: Bool) {
-            self.item = item
-            self.name = name
-            self.from = from
-            self.isFolder = isFolder
-        }
     }
 
     /// Returns the new list of mounts.

@@ -4,7 +4,7 @@ import ObjectAccess
 import Primitives
 
 /// An item of another drive that appears in the root of a user's own drive.
-package struct MountedItem: Equatable, Sendable {
+@Memberwise package struct MountedItem: Equatable, Sendable {
     /// How the user came to have access.
     package enum Origin: Equatable, Sendable {
         /// Shared with the user.
@@ -14,15 +14,9 @@ package struct MountedItem: Equatable, Sendable {
         case teamDrive
     }
 
-    package let item: DriveItem
-    package let name: ItemName
-    package let origin: Origin
-
-    package init(_ item: DriveItem, named name: ItemName, from origin: Origin) {
-        self.item = item
-        self.name = name
-        self.origin = origin
-    }
+    @Label("_") package let item: DriveItem
+    @Label("named") package let name: ItemName
+    @Label("from") package let origin: Origin
 
     /// The owner, as shown in parentheses in the mount's name.
     package var owner: String { self.origin == .teamDrive ? Self.team : self.item.drive.text }

@@ -4,24 +4,15 @@ import ObjectAccess
 import Primitives
 
 /// Reads many small files concurrently, to hide the latency of the stores.
-struct SmallFiles {
+@Memberwise struct SmallFiles {
     static let maxBytes: UInt64 = 64 << 10
     static let maxConcurrency = 32
     private static let timeout: Duration = .seconds(30)
 
-    private let drives: DriveAccess
-    private let drive: BucketName
-    private let loop: any EventLoop
-    private let subject: LiveSubject
-
-    init(
-        _ drives: DriveAccess, _ drive: BucketName, _ loop: any EventLoop, for subject: LiveSubject
-    ) {
-        self.drives = drives
-        self.drive = drive
-        self.loop = loop
-        self.subject = subject
-    }
+    @Label("_") private let drives: DriveAccess
+    @Label("_") private let drive: BucketName
+    @Label("_") private let loop: any EventLoop
+    @Label("for") private let subject: LiveSubject
 
     func open(_ object: FoundObject) async throws -> ObjectReader {
         try await self.drives.objects.read(

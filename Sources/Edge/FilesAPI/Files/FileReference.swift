@@ -6,14 +6,9 @@ import Primitives
 
 /// A client's reference to a file or folder: an ID such as `ada:1k9x`, or a path such as
 /// `ada/photos/2026`.
-struct FileReference {
-    let drive: BucketName
-    let path: ItemPath
-
-    init(_ drive: BucketName, _ path: ItemPath) {
-        self.drive = drive
-        self.path = path
-    }
+@Memberwise struct FileReference {
+    @Label("_") let drive: BucketName
+    @Label("_") let path: ItemPath
 
     /// - Parameter field: The parameter or member that the ID came from, for error messages.
     init(id: String, field: String) throws {

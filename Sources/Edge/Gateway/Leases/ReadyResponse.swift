@@ -5,7 +5,7 @@ import Primitives
 import Wire
 
 /// How a request came by its lease, from which `Age` and `Cache-Status` follow.
-package struct LeaseUse: Sendable {
+@Memberwise package struct LeaseUse: Sendable {
     package enum Source: Sendable {
         /// The lease was cached.
         case reused
@@ -17,17 +17,11 @@ package struct LeaseUse: Sendable {
         case uncacheable
     }
 
-    package var source: Source
+    @Label("_") package var source: Source
     /// The time since the lease was issued.
-    package var age: Duration
+    package var age: Duration = .zero
     /// The time since the lease was last known to be valid.
-    package var staleness: Duration
-
-    package init(_ source: Source, age: Duration = .zero, staleness: Duration = .zero) {
-        self.source = source
-        self.age = age
-        self.staleness = staleness
-    }
+    package var staleness: Duration = .zero
 
     /// Returns the `Cache-Status` of a response whose first bytes came from `tier`, or from no
     /// cache if that is `nil`.

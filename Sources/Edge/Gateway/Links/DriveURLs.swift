@@ -12,31 +12,21 @@ import Signing
 /// revoked with its session, or without one, like the user's access keys.
 package struct DriveURLs: Sendable {
     /// What the URLs of one batch have in common.
-    package struct Terms: Sendable {
-        package let methods: LinkMethods
+    @Memberwise package struct Terms: Sendable {
+        @Label("_") package let methods: LinkMethods
         package let expirySeconds: Int64
         /// The network that the client must be in, if any.
         package var network: IPNetwork?
         /// Only sessions without a scope may set this to `false`, since the URL then has none.
         package var isBoundToSession = true
-
-        package init(_ methods: LinkMethods, expirySeconds: Int64) {
-            self.methods = methods
-            self.expirySeconds = expirySeconds
-        }
     }
 
     /// What one URL allows.
-    package struct Target: Sendable {
+    @Memberwise package struct Target: Sendable {
         /// The absolute path. It must need no percent-encoding.
-        package let path: String
+        @Label("_") package let path: String
         /// The SHA-256 of the only body that may be uploaded, if restricted.
-        package let bodySHA256: [UInt8]?
-
-        package init(_ path: String, bodySHA256: [UInt8]? = nil) {
-            self.path = path
-            self.bodySHA256 = bodySHA256
-        }
+        package private(set) var bodySHA256: [UInt8]?
     }
 
     /// A valid URL, and the subject that its holder acts as.

@@ -9,7 +9,7 @@ import Primitives
 import WebDAV
 
 /// The OCS Share API, which lists, creates, updates and deletes grants and share links.
-struct OCSShareOperations {
+@Memberwise struct OCSShareOperations {
     static let prefix = ["apps", "files_sharing", "api", "v1"]
 
     static let capabilities: JSONValue = [
@@ -48,14 +48,9 @@ struct OCSShareOperations {
         }
     }
 
-    private let request: DAVRequest
-    private let directory: UserDirectory
+    @Label("_") private let request: DAVRequest
+    @Label("_") private let directory: UserDirectory
     private var own: BucketName { self.request.user.drive }
-
-    init(_ request: DAVRequest, _ directory: UserDirectory) {
-        self.request = request
-        self.directory = directory
-    }
 
     func call(_ words: [String]) async throws -> JSONValue {
         let form = try await RequestParameters(self.request.exchange)

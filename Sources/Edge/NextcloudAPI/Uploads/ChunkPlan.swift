@@ -10,14 +10,9 @@ package struct ChunkPlan: Equatable {
     private static let minUnit: UInt64 = 1_000_000
     private static let maxParts = UInt64(CatalogLimits.partsPerUpload)
 
-    package struct Chunk: Equatable {
-        package let number: PartNumber
+    @Memberwise package struct Chunk: Equatable {
+        @Label("_") package let number: PartNumber
         package let size: UInt64
-
-        package init(_ number: PartNumber, size: UInt64) {
-            self.number = number
-            self.size = size
-        }
     }
 
     package let unit: UInt64

@@ -7,24 +7,14 @@ import Primitives
 /// Files are identified by number, so every operation by key is routed here if the bucket is a
 /// drive. The APIs authorize requests first, and the drive's group checks the subject's permissions
 /// again.
-struct DrivePaths {
-    private let drive: BucketName
-    private let metadata: Metadata
-    private let subject: Subject
-    private let onRead: ObjectAccess.ReadObserver?
+@Memberwise struct DrivePaths {
+    @Label("_") private let drive: BucketName
+    @Label("_") private let metadata: Metadata
+    @Label("for") private let subject: Subject
+    private var onRead: ObjectAccess.ReadObserver?
 
     /// The maximum number of attempts to delete a file that keeps changing.
     private static let maxDeleteAttempts = 8
-
-    init(
-        _ drive: BucketName, _ metadata: Metadata, for subject: Subject,
-        onRead: ObjectAccess.ReadObserver? = nil
-    ) {
-        self.onRead = onRead
-        self.drive = drive
-        self.metadata = metadata
-        self.subject = subject
-    }
 
     private static func path(_ key: ObjectKey) throws(AccessError) -> ItemPath {
         guard let path = ItemPath(key: key) else { throw .noSuchKey }

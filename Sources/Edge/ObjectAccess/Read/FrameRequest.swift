@@ -53,16 +53,11 @@ package struct FrameRequest: Sendable {
 }
 
 /// Encrypted frames, as the stores have them. On the wire there is at most one block of them.
-package struct SealedFrames: WireMessage, Equatable {
+@Memberwise package struct SealedFrames: WireMessage, Equatable {
     /// The encrypted size of each frame.
     package let lengths: [Int]
     /// The frames in order, split at arbitrary points.
     package let body: [[UInt8]]
-
-    package init(lengths: [Int], body: [[UInt8]]) {
-        self.lengths = lengths
-        self.body = body
-    }
 
     package var sizeBytes: Int { self.lengths.reduce(0, +) }
 

@@ -3,24 +3,13 @@ import Cryptography
 import Primitives
 
 /// The size and digests that a client stated for a body. All are verified before it is committed.
-package struct DeclaredBody: Equatable, Sendable {
+@Memberwise package struct DeclaredBody: Equatable, Sendable {
     package var sizeBytes: UInt64?
     package var sha256: [UInt8]?
     package var md5: [UInt8]?
     /// Big-endian, as in `x-amz-checksum-crc32`.
     package var crc32: [UInt8]?
     package var crc32c: [UInt8]?
-
-    package init(
-        sizeBytes: UInt64? = nil, sha256: [UInt8]? = nil, md5: [UInt8]? = nil,
-        crc32: [UInt8]? = nil, crc32c: [UInt8]? = nil
-    ) {
-        self.sizeBytes = sizeBytes
-        self.sha256 = sha256
-        self.md5 = md5
-        self.crc32 = crc32
-        self.crc32c = crc32c
-    }
 }
 
 /// Computes all digests of a body in one pass.

@@ -4,26 +4,16 @@ import Primitives
 import Telemetry
 
 /// A bucket and a key, which together identify an object.
-package struct ObjectName: Equatable, Hashable, Sendable {
+@Memberwise package struct ObjectName: Equatable, Hashable, Sendable {
     package let bucket: BucketName
     package let key: ObjectKey
-
-    package init(bucket: BucketName, key: ObjectKey) {
-        self.bucket = bucket
-        self.key = key
-    }
 }
 
 /// The source of a copy.
-package struct CopySource: Equatable, Sendable {
-    package let name: ObjectName
+@Memberwise package struct CopySource: Equatable, Sendable {
+    @Label("_") package let name: ObjectName
     /// The version to copy, or `nil` for the current one.
-    package let version: VersionName?
-
-    package init(_ name: ObjectName, version: VersionName? = nil) {
-        self.name = name
-        self.version = version
-    }
+    package private(set) var version: VersionName?
 
     var hashed: HashedObject { HashedObject(self.name.key, in: self.name.bucket) }
 }
@@ -39,23 +29,12 @@ package struct CopyOptions: Sendable {
 }
 
 /// The version that a copy created.
-package struct CopiedObject: Equatable, Sendable {
+@Memberwise package struct CopiedObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
     package let etag: ObjectETag
     package let checksums: [ObjectChecksum]
     package let sizeBytes: UInt64
-
-    package init(
-        version: VersionID, modified: Timestamp, etag: ObjectETag,
-        checksums: [ObjectChecksum], sizeBytes: UInt64
-    ) {
-        self.version = version
-        self.modified = modified
-        self.etag = etag
-        self.checksums = checksums
-        self.sizeBytes = sizeBytes
-    }
 }
 
 extension ObjectAccess {

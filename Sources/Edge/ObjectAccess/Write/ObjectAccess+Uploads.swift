@@ -29,22 +29,12 @@ package struct UploadContents: Equatable, Sendable {
 }
 
 /// The parts and attributes with which to complete an upload.
-package struct UploadCompletion: Equatable, Sendable {
+@Memberwise package struct UploadCompletion: Equatable, Sendable {
     /// The parts to keep, in ascending order. All others are deleted.
     package var parts: [PartNumber]
     package var etag: ObjectETag
-    package var checksums: [ObjectChecksum]
-    package var precondition: ObjectPrecondition
-
-    package init(
-        parts: [PartNumber], etag: ObjectETag, checksums: [ObjectChecksum] = [],
-        precondition: ObjectPrecondition = .none
-    ) {
-        self.parts = parts
-        self.etag = etag
-        self.checksums = checksums
-        self.precondition = precondition
-    }
+    package var checksums: [ObjectChecksum] = []
+    package var precondition: ObjectPrecondition = .none
 }
 
 /// The object that completing an upload created.

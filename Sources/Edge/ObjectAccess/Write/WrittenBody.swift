@@ -2,26 +2,15 @@ import Catalog
 import Primitives
 
 /// The object that a body is written for, and the forms in which it may be stored.
-package struct BodyDestination: Sendable {
+@Memberwise package struct BodyDestination: Sendable {
     package let key: ObjectKey
     package let bucket: OpenBucket
     /// The object's attributes, which an implicit upload needs.
-    package let attributes: ObjectAttributes
+    package private(set) var attributes: ObjectAttributes = ObjectAttributes()
     /// Whether a small body may be stored inline.
-    package let allowsInline: Bool
+    package private(set) var allowsInline: Bool = true
     /// The chunks that the client stated, if any.
-    package let chunks: [DeclaredChunk]
-
-    package init(
-        key: ObjectKey, bucket: OpenBucket, attributes: ObjectAttributes = ObjectAttributes(),
-        allowsInline: Bool = true, chunks: [DeclaredChunk] = []
-    ) {
-        self.key = key
-        self.bucket = bucket
-        self.attributes = attributes
-        self.allowsInline = allowsInline
-        self.chunks = chunks
-    }
+    package private(set) var chunks: [DeclaredChunk] = []
 }
 
 /// A body that is durable on enough stores. It becomes visible once a command references it.

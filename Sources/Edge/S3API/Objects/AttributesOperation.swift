@@ -34,19 +34,12 @@ package enum ObjectAttributeName: String, CaseIterable, Sendable {
 }
 
 /// One page of an object's parts.
-package struct ObjectPartPage: Equatable, Sendable {
+@Memberwise package struct ObjectPartPage: Equatable, Sendable {
     /// The number of parts in the whole object.
     package let partCount: Int
     package let marker: PartNumber?
     package let limit: Int
     package let parts: [ListedPart]
-
-    package init(partCount: Int, marker: PartNumber?, limit: Int, parts: [ListedPart]) {
-        self.partCount = partCount
-        self.marker = marker
-        self.limit = limit
-        self.parts = parts
-    }
 }
 
 /// The S3 operation `GetObjectAttributes`.

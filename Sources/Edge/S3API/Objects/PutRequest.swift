@@ -208,15 +208,10 @@ package struct BodyFormat: Equatable, Sendable {
         case chunks(isSigned: Bool)
     }
 
-    package struct Checksum: Equatable, Sendable {
+    @Memberwise package struct Checksum: Equatable, Sendable {
         package let algorithm: ChecksumAlgorithm
         /// The expected value, or `nil` if it is in the trailer.
         package let expected: [UInt8]?
-
-        package init(algorithm: ChecksumAlgorithm, expected: [UInt8]?) {
-            self.algorithm = algorithm
-            self.expected = expected
-        }
     }
 
     package var encoding = Encoding.plain

@@ -1,4 +1,5 @@
 import HTTPSyntax
+import Primitives
 
 /// The `If` header (RFC 4918 §10.4). It is true if all conditions of any one list are true.
 package struct IfHeader: Equatable {
@@ -8,26 +9,16 @@ package struct IfHeader: Equatable {
         case etag(ETag)
     }
 
-    package struct Condition: Equatable {
+    @Memberwise package struct Condition: Equatable {
         package let state: State
         package let isNegated: Bool
-
-        package init(state: State, isNegated: Bool) {
-            self.state = state
-            self.isNegated = isNegated
-        }
     }
 
     /// Conditions that must all hold for one resource.
-    package struct List: Equatable {
+    @Memberwise package struct List: Equatable {
         /// The URL that the conditions apply to, or `nil` for the request's URL.
         package let resource: String?
         package let conditions: [Condition]
-
-        package init(resource: String?, conditions: [Condition]) {
-            self.resource = resource
-            self.conditions = conditions
-        }
     }
 
     package private(set) var lists: [List] = []

@@ -1,7 +1,8 @@
 import Formats
+import Primitives
 
 /// A property in a multi-status response.
-package struct DAVProperty {
+@Memberwise package struct DAVProperty {
     package enum Value {
         case text(String)
         /// Child elements, written by the closure.
@@ -15,18 +16,13 @@ package struct DAVProperty {
         }
     }
 
-    let name: XMLName
+    @Label("_") let name: XMLName
     private let value: Value
 
     /// Creates a property with text, or an empty one.
     package init(_ name: XMLName, _ text: String = "") { self.init(name, value: .text(text)) }
 
     init(dead element: XMLElement) { self.init(element.fullName, value: .dead(element)) }
-
-    init(_ name: XMLName, value: Value) {
-        self.name = name
-        self.value = value
-    }
 
     package static func resourceType(isFolder: Bool) -> DAVProperty {
         DAVProperty(.dav("resourcetype"), value: .resourceType(isFolder: isFolder))

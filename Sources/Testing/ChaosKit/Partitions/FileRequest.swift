@@ -2,7 +2,7 @@ import Linearizability
 import Primitives
 
 /// One attempt to read, write or delete a file at one edge.
-package struct FileRequest: Sendable {
+@Memberwise package struct FileRequest: Sendable {
     package enum API: CaseIterable, Sendable {
         case s3
         case files
@@ -40,16 +40,6 @@ package struct FileRequest: Sendable {
     package let drive: String
     package let name: String
     package let action: ObjectOperation.Action
-
-    package init(
-        edge: NodeID, api: API, drive: String, name: String, action: ObjectOperation.Action
-    ) {
-        self.edge = edge
-        self.api = api
-        self.drive = drive
-        self.name = name
-        self.action = action
-    }
 
     var path: String { "\(self.drive)/\(self.name)" }
 }

@@ -3,14 +3,9 @@ import Primitives
 /// The faults that are in effect at one moment. The initial value has none.
 package struct NetworkState: Equatable, Sendable {
     /// One direction between two nodes, whichever of them opened the connection.
-    package struct Link: Hashable, Sendable {
+    @Memberwise package struct Link: Hashable, Sendable {
         package let from: NodeID
         package let to: NodeID
-
-        package init(from: NodeID, to: NodeID) {
-            self.from = from
-            self.to = to
-        }
 
         var reversed: Link { Link(from: self.to, to: self.from) }
 

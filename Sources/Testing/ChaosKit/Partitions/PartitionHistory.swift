@@ -4,33 +4,19 @@ import Primitives
 /// What clients saw before, during and after one fault. Times count from the start of the load.
 package struct PartitionHistory: Sendable {
     /// A request that has ended.
-    package struct Entry: Sendable {
-        package let request: FileRequest
-        package let result: FileRequest.Result
-        package let time: Range<Duration>
-
-        package init(
-            _ request: FileRequest, _ result: FileRequest.Result, during time: Range<Duration>
-        ) {
-            self.request = request
-            self.result = result
-            self.time = time
-        }
+    @Memberwise package struct Entry: Sendable {
+        @Label("_") package let request: FileRequest
+        @Label("_") package let result: FileRequest.Result
+        @Label("during") package let time: Range<Duration>
 
         package var isServed: Bool { if case .served = self.result { true } else { false } }
     }
 
     /// A response from `/readyz`.
-    package struct Probe: Sendable {
+    @Memberwise package struct Probe: Sendable {
         package let edge: NodeID
         package let isUnready: Bool
         package let time: Duration
-
-        package init(edge: NodeID, isUnready: Bool, time: Duration) {
-            self.edge = edge
-            self.isUnready = isUnready
-            self.time = time
-        }
     }
 
     /// The longest that a refusal may take to count as immediate.

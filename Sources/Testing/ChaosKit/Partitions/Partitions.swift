@@ -15,17 +15,11 @@ package struct Partitions: Sendable {
     }
 
     /// The scenario's parameters.
-    package struct Plan: Sendable {
+    @Memberwise package struct Plan: Sendable {
         package var seed: UInt64
         package var faults: [Fault]
         /// How long each fault lasts.
         package var span: Duration
-
-        package init(seed: UInt64, faults: [Fault], span: Duration) {
-            self.seed = seed
-            self.faults = faults
-            self.span = span
-        }
     }
 
     /// How long the load runs before a fault, and after the recovery.

@@ -2,20 +2,15 @@ import IORuntime
 import Primitives
 
 /// How a scenario ended.
-package struct Verdict: Sendable {
+@Memberwise package struct Verdict: Sendable {
     package enum Outcome: String, Sendable {
         case passed
         case failed = "FAILED"
     }
 
-    package let outcome: Outcome
+    @Label("_") package let outcome: Outcome
     /// The scenario's own report.
     package let lines: [String]
-
-    package init(_ outcome: Outcome, lines: [String]) {
-        self.outcome = outcome
-        self.lines = lines
-    }
 }
 
 /// Shows a scenario on standard output: a live line of faults and operations, and then the verdict.

@@ -51,17 +51,11 @@ package enum Fault: Sendable, Equatable {
 /// The schedule of all faults of a run, generated before the run starts.
 package struct FaultPlan: Sendable, Equatable {
     /// A scheduled fault.
-    package struct Event: Sendable, Equatable {
+    @Memberwise package struct Event: Sendable, Equatable {
         package let start: Duration
         package let length: Duration
         package let fault: Fault
         package var end: Duration { self.start + self.length }
-
-        package init(start: Duration, length: Duration, fault: Fault) {
-            self.start = start
-            self.length = length
-            self.fault = fault
-        }
     }
 
     /// The maximum number of events. Later ones are dropped.

@@ -47,16 +47,11 @@ package enum FaultKind: String, Sendable, CaseIterable {
 /// The cluster-wide rate of each kind of fault, and the baseline network and disk conditions.
 package struct FaultRates: Sendable, Equatable {
     /// How often a fault occurs, and how long it lasts.
-    package struct Rate: Sendable, Equatable {
+    @Memberwise package struct Rate: Sendable, Equatable {
         /// The mean time between two faults of this kind.
-        package var meanInterval: Duration
+        @Label("every") package var meanInterval: Duration
         /// The time from a fault's injection until it is healed.
-        package var length: ClosedRange<Duration>
-
-        package init(every meanInterval: Duration, for length: ClosedRange<Duration>) {
-            self.meanInterval = meanInterval
-            self.length = length
-        }
+        @Label("for") package var length: ClosedRange<Duration>
     }
 
     package var link = LinkConditions.local

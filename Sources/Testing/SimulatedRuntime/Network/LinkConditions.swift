@@ -1,21 +1,15 @@
+import Primitives
+
 /// The latency, loss and bandwidth of a path between two machines.
-package struct LinkConditions: Sendable, Equatable {
+@Memberwise package struct LinkConditions: Sendable, Equatable {
     /// The one-way latency, drawn for each packet.
     package var delay: ClosedRange<Duration>
 
     /// The probability that a packet is lost (0...1). TCP retransmits it, so loss shows as delay.
-    package var lossProbability: Double
+    package var lossProbability: Double = 0
 
     /// The bandwidth, or `nil` if it is unlimited.
     package var bytesPerSecond: Int?
-
-    package init(
-        delay: ClosedRange<Duration>, lossProbability: Double = 0, bytesPerSecond: Int? = nil
-    ) {
-        self.delay = delay
-        self.lossProbability = lossProbability
-        self.bytesPerSecond = bytesPerSecond
-    }
 
     /// A healthy local network.
     package static let local = LinkConditions(delay: .microseconds(50)...(.microseconds(500)))

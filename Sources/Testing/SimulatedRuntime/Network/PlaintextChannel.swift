@@ -4,19 +4,13 @@ import Primitives
 
 /// A stand-in for TLS without encryption. Each side sends its identity, which the other believes.
 /// It rejects the same identities as TLS would.
-package struct PlaintextChannelSecurity: ChannelSecurity {
+@Memberwise package struct PlaintextChannelSecurity: ChannelSecurity {
     /// The identity that this side sends.
     package let identity: PeerIdentity
     /// The host names for which this side's certificate would be valid.
-    package let hostNames: [String]
+    package private(set) var hostNames: [String] = []
     /// Whether a server accepts only nodes of its own cluster.
-    package let requiresNode: Bool
-
-    package init(identity: PeerIdentity, hostNames: [String] = [], requiresNode: Bool = false) {
-        self.identity = identity
-        self.hostNames = hostNames
-        self.requiresNode = requiresNode
-    }
+    package private(set) var requiresNode: Bool = false
 
     package func secure(
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant

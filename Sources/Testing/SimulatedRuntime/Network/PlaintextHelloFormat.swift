@@ -8,7 +8,7 @@ import Primitives
 ///     identity    u8   0: anonymous, 1: a node, then its ID (u32), cluster (16 bytes), roles (u8)
 ///     host names  u32 count, then each as a string (u32 length, UTF-8)
 ///     checksum    u32  CRC-32C over what follows the length
-struct PlaintextHello: Equatable {
+@Memberwise struct PlaintextHello: Equatable {
     static let prefixBytes = 2
     static let version: UInt8 = 1
     static let bodyLimitBytes = 4096
@@ -16,11 +16,6 @@ struct PlaintextHello: Equatable {
 
     var identity: PeerIdentity
     var hostNames: [String]
-
-    init(identity: PeerIdentity, hostNames: [String]) {
-        self.identity = identity
-        self.hostNames = hostNames
-    }
 
     var encoded: [UInt8] {
         var body = ByteWriter()
