@@ -45,7 +45,7 @@ package enum PlantedBug: UInt32, CaseIterable, Sendable {
 package enum CommandBug: UInt32, CaseIterable, Sendable {
     case crash = 2000
     case endlessLoop, invalidRow, longKey, hugeEntry, failure
-    /// A crash in the sweep's `AuthoriseDeletions` instead, which every leader issues again.
+    /// A crash in the sweep's `AuthorizeDeletions` instead, which every leader issues again.
     case dutyCrash
 
     /// Whether the bug is switched on. Always `false` outside the simulator.

@@ -40,7 +40,7 @@ package enum JanitorPlan {
                 guard age >= orphanGrace else { return .expected }
                 return row.holders.allSatisfy(isLive) ? .orphaned : .surplus
             case .markedForDeletion: return row.nodes.contains(node) ? .expected : .orphaned
-            case .authorised(let holders): return holders.contains(node) ? .expected : .orphaned
+            case .authorized(let holders): return holders.contains(node) ? .expected : .orphaned
             case .deleted: return .orphaned
             }
         }

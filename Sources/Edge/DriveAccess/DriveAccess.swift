@@ -12,8 +12,6 @@ import ObjectAccess
 import Primitives
 import Telemetry
 
-extension DriveRefusal: Error {}
-
 /// An edge's access to drives.
 ///
 /// Each operation is one call to the drive's group on behalf of one user. The group resolves the

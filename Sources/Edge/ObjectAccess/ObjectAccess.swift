@@ -1,6 +1,7 @@
 // ObjectAccess implements the object operations that all of an edge's APIs share: put, read, copy,
 // list, delete and multipart uploads. It splits bodies into compressed and encrypted chunks, writes
 // them to stores, commits their metadata, and caches what it reads. It knows nothing about HTTP.
+// `DrivePaths` maps these operations onto a drive's folders, for S3.
 //
 // Start with `ObjectAccess.put` and `BodyWriter` for writes, `ObjectAccess.read` and `ObjectReader`
 // for reads, and `CurrentObjects` for how cached metadata stays linearizable.

@@ -30,8 +30,8 @@ struct JanitorPlanTests {
         (.referenced(1), .expected, .orphaned),
         (.unreferenced(since), .expected, .orphaned),
         (.markedForDeletion(since), .expected, .orphaned),
-        (.authorised([NodeID(1)]), .expected, .orphaned),
-        (.authorised([NodeID(2)]), .orphaned, .orphaned),
+        (.authorized([NodeID(1)]), .expected, .orphaned),
+        (.authorized([NodeID(2)]), .orphaned, .orphaned),
         (.deleted(at: Timestamp(milliseconds: 1)), .orphaned, .orphaned),
     ]
 

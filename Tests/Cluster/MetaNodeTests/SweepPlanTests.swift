@@ -47,8 +47,8 @@ import Wire
 
     private static let orphan = CatalogOperation.markChunksForDeletion(
         MarkChunksForDeletion(holder: NodeID(4), chunks: [Self.key(1)]))
-    private static let authorise = CatalogOperation.authoriseDeletions(
-        AuthoriseDeletions(
+    private static let authorize = CatalogOperation.authorizeDeletions(
+        AuthorizeDeletions(
             grace: .seconds(100), chunks: [.init(key: Self.key(1), homes: Self.homes)]))
 
     /// Log time stands still without writes, so the leader's clock decides what is due.
@@ -56,8 +56,8 @@ import Wire
         let view = try Self.view([Self.orphan])
         #expect(try self.steps(view, at: .seconds(100)) == [])
         let steps = try self.steps(view, at: .seconds(101))
-        #expect(steps.map(\.kind) == [.authorise])
-        #expect(steps.map(\.operation) == [Self.authorise])
+        #expect(steps.map(\.kind) == [.authorize])
+        #expect(steps.map(\.operation) == [Self.authorize])
     }
 
     @Test func `downtime does not count towards a grace period`() throws {
@@ -67,8 +67,8 @@ import Wire
     }
 
     @Test func `deletions are confirmed on behalf of a removed node`() throws {
-        let soon = CatalogOperation.authoriseDeletions(
-            AuthoriseDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: Self.homes)]))
+        let soon = CatalogOperation.authorizeDeletions(
+            AuthorizeDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: Self.homes)]))
         let view = try Self.view([Self.orphan, soon])
         #expect(try self.steps(view, at: .seconds(300)) == [])
         let steps = try self.steps(view, at: .seconds(300), removed: [NodeID(2), NodeID(9)])
@@ -79,8 +79,8 @@ import Wire
     }
 
     @Test func `tombstones are purged after a day`() throws {
-        let soon = CatalogOperation.authoriseDeletions(
-            AuthoriseDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: [NodeID(4)])]))
+        let soon = CatalogOperation.authorizeDeletions(
+            AuthorizeDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: [NodeID(4)])]))
         let confirm = CatalogOperation.confirmDeletions(
             ConfirmDeletions(node: NodeID(4), chunks: [Self.key(1)]))
         let view = try Self.view([Self.orphan, soon, confirm])

@@ -152,7 +152,7 @@ struct SweepScenarioTests {
     // MARK: Scenarios
 
     @Test(arguments: 1...3 as ClosedRange<UInt64>)
-    func `the leader marks, waits and authorises, and the homes confirm`(seed: UInt64) throws {
+    func `the leader marks, waits and authorizes, and the homes confirm`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, sweep: Self.settings)
         try world.run {
             let machine = world.machines[0]
@@ -164,7 +164,7 @@ struct SweepScenarioTests {
                 through: machine)
             #expect(world.simulator.now - garbage >= .seconds(2))
             try await Self.wait(
-                until: { if case .authorised = $0 { true } else { false } }, of: key, in: world,
+                until: { if case .authorized = $0 { true } else { false } }, of: key, in: world,
                 through: machine)
             #expect(world.simulator.now - garbage >= .milliseconds(3_900))
             for machine in world.machines {
@@ -196,7 +196,7 @@ struct SweepScenarioTests {
                 through: other)
             leader.crash()
             try await Self.wait(
-                until: { if case .authorised = $0 { true } else { false } }, of: key, in: world,
+                until: { if case .authorized = $0 { true } else { false } }, of: key, in: world,
                 through: other)
             world.restart(leader)
             try await world.allJoin()
@@ -222,7 +222,7 @@ struct SweepScenarioTests {
                 node: world.nodes[0], after: nil, limit: 10, isDiskFull: true)
             _ = try await Self.query(.deletions(list), in: world, through: machine)
             try await Self.wait(
-                until: { if case .authorised = $0 { true } else { false } }, of: key, in: world,
+                until: { if case .authorized = $0 { true } else { false } }, of: key, in: world,
                 through: machine)
         }
     }
@@ -281,8 +281,8 @@ struct SweepScenarioTests {
             let foreign: [CatalogOperation] = [
                 .markChunksForDeletion(MarkChunksForDeletion(chunks: [key])),
                 .markChunksForDeletion(MarkChunksForDeletion(holder: other, chunks: [key])),
-                .authoriseDeletions(
-                    AuthoriseDeletions(grace: .zero, chunks: [.init(key: key, homes: [other])])),
+                .authorizeDeletions(
+                    AuthorizeDeletions(grace: .zero, chunks: [.init(key: key, homes: [other])])),
                 .confirmDeletions(ConfirmDeletions(node: other, chunks: [key])),
                 .forgetChunks([key]),
                 .correctReferences(

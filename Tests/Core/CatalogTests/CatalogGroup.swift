@@ -137,8 +137,8 @@ extension CatalogGroup {
     /// Deletes a marked chunk and purges its tombstone.
     func deleteAndForget(_ counter: UInt64) throws {
         let (key, store) = (chunkKey(counter), NodeID(1))
-        let authorised = AuthoriseDeletions(grace: .zero, chunks: [.init(key: key, homes: [store])])
-        try self.apply(operation: .authoriseDeletions(authorised))
+        let authorized = AuthorizeDeletions(grace: .zero, chunks: [.init(key: key, homes: [store])])
+        try self.apply(operation: .authorizeDeletions(authorized))
         try self.apply(operation: .confirmDeletions(ConfirmDeletions(node: store, chunks: [key])))
         self.pass(CatalogLimits.tombstoneLifetime)
         #expect(try self.apply(operation: .forgetChunks([key])) == .chunks([.done]))

@@ -192,7 +192,7 @@ import Wire
             switch row?.lifecycle {
             case nil, .referenced: break
             case .unreferenced: #expect(row?.references == 0)
-            case .markedForDeletion, .authorised, .deleted:
+            case .markedForDeletion, .authorized, .deleted:
                 Issue.record("\(name) was marked for deletion")
             }
         }

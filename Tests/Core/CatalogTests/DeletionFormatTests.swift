@@ -9,8 +9,8 @@ import Wire
     static let operations: [CatalogOperation] = [
         .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1), chunkKey(2)])),
         .markChunksForDeletion(MarkChunksForDeletion(holder: NodeID(4), chunks: [chunkKey(1)])),
-        .authoriseDeletions(
-            AuthoriseDeletions(
+        .authorizeDeletions(
+            AuthorizeDeletions(
                 grace: .seconds(21_600),
                 chunks: [.init(key: chunkKey(1), homes: [NodeID(1), NodeID(2)])])),
         .confirmDeletions(ConfirmDeletions(node: NodeID(4), chunks: [chunkKey(1)])),
@@ -26,7 +26,7 @@ import Wire
         index: LogIndex(5), time: Timestamp(milliseconds: 6))
     static let rows = [
         ChunkLifecycle.referenced(2), .unreferenced(since), .markedForDeletion(since),
-        .authorised([NodeID(1), NodeID(2)]), .deleted(at: Timestamp(milliseconds: 7)),
+        .authorized([NodeID(1), NodeID(2)]), .deleted(at: Timestamp(milliseconds: 7)),
     ].map { lifecycle in
         ChunkRow(
             lifecycle: lifecycle, sealedLength: 2, holders: [NodeID(4)], repair: RepairTests.repair,
@@ -34,11 +34,11 @@ import Wire
     }
 
     @Test func `a deletion without homes or with an excessive grace period is rejected`() {
-        let homeless = AuthoriseDeletions(
+        let homeless = AuthorizeDeletions(
             grace: .zero, chunks: [.init(key: chunkKey(1), homes: [])])
-        let late = AuthoriseDeletions(grace: .seconds(1_001 * 86_400), chunks: [])
+        let late = AuthorizeDeletions(grace: .seconds(1_001 * 86_400), chunks: [])
         for refused in [homeless, late] {
-            #expect(throws: FormatError.self) { try AuthoriseDeletions(decoding: refused.encoded) }
+            #expect(throws: FormatError.self) { try AuthorizeDeletions(decoding: refused.encoded) }
         }
     }
 }

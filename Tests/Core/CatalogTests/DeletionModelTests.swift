@@ -53,8 +53,8 @@ import Testing
             return .markChunksForDeletion(MarkChunksForDeletion(holder: holder, chunks: chunks))
         case 4, 5:
             let due = try group.view.oldest(in: .markedForDeletion, through: group.time, limit: 5)
-            return .authoriseDeletions(
-                AuthoriseDeletions(
+            return .authorizeDeletions(
+                AuthorizeDeletions(
                     grace: Self.grace,
                     chunks: (due + chunks).map { .init(key: $0, homes: self.homes(of: $0)) }))
         case 6:
@@ -135,7 +135,7 @@ import Testing
         var told: [NodeID: Set<ChunkKey>] = [:]
         for (key, row) in census.rows {
             #expect(census.named.contains(key) == (row.references > 0), "\(key)")
-            if case .authorised(let holders) = row.lifecycle {
+            if case .authorized(let holders) = row.lifecycle {
                 #expect(!holders.isEmpty && holders == Set(holders).sorted())
                 for holder in holders { told[holder, default: []].insert(key) }
             }

@@ -13,9 +13,9 @@ import Testing
         .markChunksForDeletion(MarkChunksForDeletion(holder: holder, chunks: [chunkKey(counter)]))
     }
 
-    private static func authorise(_ counter: UInt64) -> CatalogOperation {
-        .authoriseDeletions(
-            AuthoriseDeletions(
+    private static func authorize(_ counter: UInt64) -> CatalogOperation {
+        .authorizeDeletions(
+            AuthorizeDeletions(
                 grace: Self.grace, chunks: [.init(key: chunkKey(counter), homes: Self.homes)]))
     }
 
@@ -25,7 +25,7 @@ import Testing
 
     /// The lifecycle stage to which a test advances chunk 1, which is stored on node 5.
     private enum Stage: String, CaseIterable {
-        case absent, referenced, unreferenced, marked, authorised, deleted
+        case absent, referenced, unreferenced, marked, authorized, deleted
     }
 
     private static func group(_ stage: Stage) throws -> CatalogGroup {
@@ -37,9 +37,9 @@ import Testing
                 try group.send(put("a", chunks: [chunk(1, holders: [NodeID(5)])]))
             case .unreferenced: try group.send(delete("a"))
             case .marked: try group.apply(operation: Self.mark(1))
-            case .authorised:
+            case .authorized:
                 group.pass(Self.grace)
-                try group.apply(operation: Self.authorise(1))
+                try group.apply(operation: Self.authorize(1))
             case .deleted:
                 for node in Self.homes + [NodeID(5)] {
                     try group.apply(operation: Self.confirm(1, by: node))
@@ -56,7 +56,7 @@ import Testing
         let marked = try self.lifecycle(group)
         group.pass(Self.grace)
         try group.apply(operation: AnyCommand(SetBackupLease(.acquire, holder: 1)))
-        #expect(try group.apply(operation: Self.authorise(1)) == .chunks([.tooEarly]))
+        #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.tooEarly]))
         #expect(try self.lifecycle(group) == marked)
 
         if isReleased {
@@ -64,7 +64,7 @@ import Testing
         } else {
             group.pass(BackupLease.lifetime)
         }
-        #expect(try group.apply(operation: Self.authorise(1)) == .chunks([.done]))
+        #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.done]))
     }
 
     private func lifecycle(_ group: CatalogGroup) throws -> ChunkLifecycle? {
@@ -85,25 +85,25 @@ import Testing
     @Test(arguments: [
         ("absent", "mark", ChunkVerdict.absent), ("referenced", "mark", .referenced),
         ("unreferenced", "mark", .done), ("marked", "mark", .done),
-        ("authorised", "mark", .done), ("deleted", "mark", .done),
+        ("authorized", "mark", .done), ("deleted", "mark", .done),
         ("absent", "orphan", .done), ("referenced", "orphan", .done),
         ("unreferenced", "orphan", .done), ("marked", "orphan", .done),
-        ("authorised", "orphan", .done), ("deleted", "orphan", .done),
-        ("absent", "authorise", .absent), ("referenced", "authorise", .notMarked),
-        ("unreferenced", "authorise", .notMarked), ("marked", "authorise", .tooEarly),
-        ("authorised", "authorise", .done), ("deleted", "authorise", .done),
+        ("authorized", "orphan", .done), ("deleted", "orphan", .done),
+        ("absent", "authorize", .absent), ("referenced", "authorize", .notMarked),
+        ("unreferenced", "authorize", .notMarked), ("marked", "authorize", .tooEarly),
+        ("authorized", "authorize", .done), ("deleted", "authorize", .done),
         ("absent", "confirm", .done), ("referenced", "confirm", .done),
         ("unreferenced", "confirm", .done), ("marked", "confirm", .done),
-        ("authorised", "confirm", .done), ("deleted", "confirm", .done),
+        ("authorized", "confirm", .done), ("deleted", "confirm", .done),
         ("absent", "forget", .done), ("referenced", "forget", .notMarked),
         ("unreferenced", "forget", .notMarked), ("marked", "forget", .notMarked),
-        ("authorised", "forget", .notMarked), ("deleted", "forget", .tooEarly),
+        ("authorized", "forget", .notMarked), ("deleted", "forget", .tooEarly),
         ("absent", "report", .absent), ("referenced", "report", .done),
         ("unreferenced", "report", .done), ("marked", "report", .done),
-        ("authorised", "report", .done), ("deleted", "report", .done),
+        ("authorized", "report", .done), ("deleted", "report", .done),
         ("absent", "correct", .done), ("referenced", "correct", .done),
         ("unreferenced", "correct", .done), ("marked", "correct", .done),
-        ("authorised", "correct", .lost), ("deleted", "correct", .lost),
+        ("authorized", "correct", .lost), ("deleted", "correct", .lost),
     ])
     func `each command has the expected verdict at each lifecycle stage`(
         stage: String, command: String, verdict: ChunkVerdict
@@ -113,7 +113,7 @@ import Testing
             switch command {
             case "mark": Self.mark(1)
             case "orphan": Self.mark(1, heldBy: NodeID(6))
-            case "authorise": Self.authorise(1)
+            case "authorize": Self.authorize(1)
             case "confirm": Self.confirm(1, by: NodeID(1))
             case "forget": .forgetChunks([chunkKey(1)])
             case "report": .reportBadCopy(ReportBadCopy(chunk: chunkKey(1), node: NodeID(1)))
@@ -126,7 +126,7 @@ import Testing
         #expect(try group.apply(operation: operation) == .chunks([verdict]))
     }
 
-    @Test(arguments: ["absent", "referenced", "unreferenced", "marked", "authorised", "deleted"])
+    @Test(arguments: ["absent", "referenced", "unreferenced", "marked", "authorized", "deleted"])
     func `a commit can reference a chunk only until it is marked for deletion`(stage: String) throws
     {
         let group = try Self.group(unwrap(Stage(rawValue: stage)))
@@ -150,10 +150,10 @@ import Testing
     @Test func `every possible holder is instructed, but only after the grace period`() throws {
         let group = try Self.group(.marked)
         group.pass(Self.grace - .milliseconds(1))
-        #expect(try group.apply(operation: Self.authorise(1)) == .chunks([.tooEarly]))
+        #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.tooEarly]))
         #expect(try self.deletions(NodeID(1), group) == [])
         group.pass(.milliseconds(1))
-        #expect(try group.apply(operation: Self.authorise(1)) == .chunks([.done]))
+        #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.done]))
         for node in Self.homes + [NodeID(5)] {
             #expect(try self.deletions(node, group) == [chunkKey(1)])
         }
@@ -163,11 +163,11 @@ import Testing
     @Test func `the last confirmation leaves a tombstone for one day`()
         throws
     {
-        let group = try Self.group(.authorised)
+        let group = try Self.group(.authorized)
         for node in [3, 1, 5].map({ NodeID($0) }) {
             try group.apply(operation: Self.confirm(1, by: node))
         }
-        #expect(try self.lifecycle(group) == .authorised([NodeID(2)]))
+        #expect(try self.lifecycle(group) == .authorized([NodeID(2)]))
         #expect(try self.deletions(NodeID(1), group) == [])
         try group.apply(operation: Self.confirm(1, by: NodeID(2)))
         #expect(try self.lifecycle(group) == .deleted(at: group.time))
@@ -263,7 +263,7 @@ import Testing
             try group.send(put("late", chunks: [chunk(1)]))
                 == .chunkMarkedForDeletion(chunk(1).name))
         group.pass(Self.grace)
-        try group.apply(operation: Self.authorise(1))
+        try group.apply(operation: Self.authorize(1))
         // A store that reports its copy later is instructed too.
         try group.apply(operation: Self.mark(1, heldBy: NodeID(7)))
         for node in [1, 2, 3, 4, 7] as [UInt32] {
@@ -273,7 +273,7 @@ import Testing
         #expect(try self.lifecycle(group) == .deleted(at: group.time))
         // So is one that reports after the deletion is complete.
         try group.apply(operation: Self.mark(1, heldBy: NodeID(8)))
-        #expect(try self.lifecycle(group) == .authorised([NodeID(8)]))
+        #expect(try self.lifecycle(group) == .authorized([NodeID(8)]))
         try group.apply(operation: Self.confirm(1, by: NodeID(8)))
         #expect(try self.deletions(NodeID(8), group) == [])
         #expect(try self.lifecycle(group) == .deleted(at: group.time))
@@ -294,11 +294,11 @@ import Testing
     }
 
     @Test func `only a slot's owner changes its chunks`() throws {
-        let group = try Self.group(.authorised)
+        let group = try Self.group(.authorized)
         try group.apply(
             operation: .releaseSlots(ReleaseSlots(slots: photosSlots, epoch: Epoch(2))))
         for operation in [
-            Self.mark(1), Self.mark(2, heldBy: NodeID(1)), Self.authorise(1),
+            Self.mark(1), Self.mark(2, heldBy: NodeID(1)), Self.authorize(1),
             Self.confirm(1, by: NodeID(1)), .forgetChunks([chunkKey(1)]),
         ] {
             #expect(try group.apply(operation: operation) == .chunks([.slotNotOwned]))
@@ -322,8 +322,8 @@ import Testing
         group.pass(Self.grace)
         #expect(
             try group.apply(
-                operation: .authoriseDeletions(
-                    AuthoriseDeletions(
+                operation: .authorizeDeletions(
+                    AuthorizeDeletions(
                         grace: Self.grace,
                         chunks: keys.enumerated().map {
                             .init(key: $1, homes: [NodeID(UInt32($0 + 10))])
@@ -340,8 +340,8 @@ import Testing
                 MarkChunksForDeletion(holder: NodeID(1), chunks: keys)))
         group.pass(Self.grace)
         try group.apply(
-            operation: .authoriseDeletions(
-                AuthoriseDeletions(
+            operation: .authorizeDeletions(
+                AuthorizeDeletions(
                     grace: Self.grace, chunks: keys.map { .init(key: $0, homes: [NodeID(1)]) })))
         var pages: [[ChunkKey]] = []
         var after: ChunkKey?

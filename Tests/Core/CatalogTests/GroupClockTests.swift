@@ -114,8 +114,8 @@ extension DriveWorld {
     @Test func `a jump deletes neither an orphan nor its tombstone`() throws {
         let (group, key, store) = (try CatalogGroup.withBucket(), chunkKey(1), NodeID(1))
         _ = try group.decide(MarkChunksForDeletion(holder: store, chunks: [key]))
-        let authorise = AuthoriseDeletions(grace: day, chunks: [.init(key: key, homes: [store])])
-        for command in [AnyCommand(authorise), .forgetChunks([key])] {
+        let authorize = AuthorizeDeletions(grace: day, chunks: [.init(key: key, homes: [store])])
+        for command in [AnyCommand(authorize), .forgetChunks([key])] {
             group.jump(day * 400)
             #expect(try group.apply(operation: command) == .chunks([.tooEarly]))
             group.pass(day)

@@ -292,10 +292,10 @@ import Testing
         try group.apply(
             operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1)])))
         try group.apply(
-            operation: .authoriseDeletions(
-                AuthoriseDeletions(
+            operation: .authorizeDeletions(
+                AuthorizeDeletions(
                     grace: .zero, chunks: [PlacedChunk(key: chunkKey(1), homes: [NodeID(4)])])))
-        #expect(try self.row(group).lifecycle == .authorised([1, 2, 3, 4, 5].map { NodeID($0) }))
+        #expect(try self.row(group).lifecycle == .authorized([1, 2, 3, 4, 5].map { NodeID($0) }))
         for node in 1...5 as ClosedRange<UInt32> { #expect(try self.isToDelete(node, group)) }
     }
 }

@@ -168,8 +168,8 @@ struct SlotMoveGroups {
                 PlaceChunks(
                     layout: layout, uncounted: [], chunks: [PlacedChunk(key: kept, homes: homes)])),
             .markChunksForDeletion(MarkChunksForDeletion(holder: homes[0], chunks: [lost])),
-            .authoriseDeletions(
-                AuthoriseDeletions(grace: .zero, chunks: [PlacedChunk(key: lost, homes: homes)])),
+            .authorizeDeletions(
+                AuthorizeDeletions(grace: .zero, chunks: [PlacedChunk(key: lost, homes: homes)])),
         ] { #expect(try self.source.apply(operation: operation) == .chunks([.done])) }
         for name in Self.names {
             let set = SetBucketSetting(bucket: name, setting: .tags, value: [1])

@@ -52,8 +52,8 @@ extension AnyCommand {
         Self(SweepManifest(unreferenced))
     }
     package static func markChunksForDeletion(_ mark: MarkChunksForDeletion) -> Self { Self(mark) }
-    package static func authoriseDeletions(_ authorise: AuthoriseDeletions) -> Self {
-        Self(authorise)
+    package static func authorizeDeletions(_ authorize: AuthorizeDeletions) -> Self {
+        Self(authorize)
     }
     package static func confirmDeletions(_ confirm: ConfirmDeletions) -> Self { Self(confirm) }
     package static func forgetChunks(_ chunks: [ChunkKey]) -> Self { Self(ForgetChunks(chunks)) }

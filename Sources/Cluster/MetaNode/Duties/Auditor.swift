@@ -153,7 +153,7 @@ struct Auditor: LeaderDuty {
     package let references: UInt64
     /// The number of chunks whose count was corrected.
     package var corrected = 0
-    /// The number of referenced chunks whose deletion had been authorised. Must be 0.
+    /// The number of referenced chunks whose deletion had been authorized. Must be 0.
     package var lost = 0
 }
 

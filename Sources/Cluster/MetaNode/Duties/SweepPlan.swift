@@ -43,10 +43,10 @@ package enum SweepPlan {
             steps.append(SweepStep(kind: .mark, operation: AnyCommand(mark)))
         }
         if !page.deletable.isEmpty {
-            let authorise = AuthoriseDeletions(
+            let authorize = AuthorizeDeletions(
                 grace: grace,
                 chunks: page.deletable.map { .init(key: $0, homes: homes($0.name)) })
-            steps.append(SweepStep(kind: .authorise, operation: AnyCommand(authorise)))
+            steps.append(SweepStep(kind: .authorize, operation: AnyCommand(authorize)))
         }
         for stranded in page.stranded {
             steps.append(SweepStep(kind: .confirm, operation: AnyCommand(stranded)))
@@ -66,7 +66,7 @@ package struct SweepStep: Equatable, Sendable {
         /// Releases a bounded batch of a manifest's parts.
         case releaseManifest
         case mark
-        case authorise
+        case authorize
         /// Confirms deletions on behalf of a removed node.
         case confirm
         case forget

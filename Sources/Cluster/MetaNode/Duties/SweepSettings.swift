@@ -35,7 +35,7 @@ package struct SweepCounters: Sendable {
     package let uploadsAborted: Counter
     package let manifestBatches: Counter
     package let marked: Counter
-    package let authorised: Counter
+    package let authorized: Counter
     package let forgotten: Counter
     package let keysExpired: Counter
     package let refused: Counter
@@ -48,7 +48,7 @@ package struct SweepCounters: Sendable {
             help: "Batches of rows released from unreferenced multipart manifests.")
         self.marked = registry.counter(
             "holdfast_sweep_chunks_marked_total", help: "Unreferenced chunks marked for deletion.")
-        self.authorised = registry.counter(
+        self.authorized = registry.counter(
             "holdfast_sweep_deletions_authorized_total",
             help: "Chunks whose deletion was authorized.")
         self.forgotten = registry.counter(

@@ -81,7 +81,7 @@ struct Sweeper: LeaderDuty {
             case .abortUpload: counters.uploadsAborted
             case .releaseManifest: counters.manifestBatches
             case .mark: counters.marked
-            case .authorise: counters.authorised
+            case .authorize: counters.authorized
             case .confirm: nil
             case .forget: counters.forgotten
             }

@@ -4,7 +4,7 @@ import Wire
 
 /// A group's record of the process that is creating or pruning backups.
 ///
-/// Until it expires, a data group authorises no deletions, so the chunks of the backup's rows stay
+/// Until it expires, a data group authorizes no deletions, so the chunks of the backup's rows stay
 /// readable. In group 0 it keeps other such processes out. The row outlives the lease, so that its
 /// holder can still renew it if nobody else has held it since.
 @Wire package struct BackupLease: WireMessage, Equatable {

@@ -25,7 +25,7 @@ extension ChunkRow {
         case .markedForDeletion(let since):
             [CatalogKeys.queued(key, in: .markedForDeletion, since.time)]
                 + self.repairIndexKeys(of: key)
-        case .authorised(let holders): holders.map { CatalogKeys.deletion(of: key, by: $0) }
+        case .authorized(let holders): holders.map { CatalogKeys.deletion(of: key, by: $0) }
         case .deleted(let time): [CatalogKeys.queued(key, in: .deleted, time)]
         }
     }

@@ -53,7 +53,7 @@ extension ChunkRow {
     package var isLive: Bool {
         switch self.lifecycle {
         case .referenced, .unreferenced: true
-        case .markedForDeletion, .authorised, .deleted: false
+        case .markedForDeletion, .authorized, .deleted: false
         }
     }
 

@@ -34,7 +34,7 @@ import Wire
     package var references: UInt64 {
         switch self.lifecycle {
         case .referenced(let count): count
-        case .unreferenced, .markedForDeletion, .authorised, .deleted: 0
+        case .unreferenced, .markedForDeletion, .authorized, .deleted: 0
         }
     }
 }
@@ -51,7 +51,7 @@ import Wire
 /// 2. From then on, every command that references the chunk is refused with
 ///    `.chunkMarkedForDeletion`. A manifest either comes from such a command or is shared with an
 ///    existing version, so no later manifest can reference the chunk.
-/// 3. A chunk becomes `authorised` only if it was `markedForDeletion`, or if a store reports
+/// 3. A chunk becomes `authorized` only if it was `markedForDeletion`, or if a store reports
 ///    another copy of a `deleted` chunk. A store deletes a chunk only when instructed by a row,
 ///    which it reads itself.
 /// 4. Chunk names are never reused, so the chunk that is deleted is the one that was marked.
@@ -73,7 +73,7 @@ import Wire
 ///   reports it (`MarkChunksForDeletion`), and is instructed to delete it if the chunk is fully
 ///   replicated.
 /// - *A slot moves.* Its chunk rows move with it, in any state. Only the slot's owner marks,
-///   authorises, confirms or answers for a chunk. A group adopts a slot only after importing all
+///   authorizes, confirms or answers for a chunk. A group adopts a slot only after importing all
 ///   its rows, so a row in transit is never mistaken for a missing one. If a confirmation reaches
 ///   the old group too late, the new group requests the deletion again.
 /// - *A download is in progress.* Chunks are deleted only after a grace period without references.
@@ -87,12 +87,12 @@ import Wire
     @Tag(1) case referenced(UInt64)
     /// No manifest references the chunk. Ends when it is referenced again or marked for deletion.
     @Tag(2) case unreferenced(Unreferenced)
-    /// No command may reference the chunk. Ends when its deletion is authorised, or when an audit
+    /// No command may reference the chunk. Ends when its deletion is authorized, or when an audit
     /// finds a reference after all.
     @Tag(3) case markedForDeletion(Unreferenced)
     /// These nodes, in ascending order, must delete the chunk and haven't confirmed it yet. The
     /// list is never empty. Ends with the last confirmation.
-    @Tag(4) @Limit(CatalogLimits.holdersPerChunk) case authorised([NodeID])
+    @Tag(4) @Limit(CatalogLimits.holdersPerChunk) case authorized([NodeID])
     /// No copy is known. The row remains as a tombstone for `CatalogLimits.tombstoneLifetime`, so
     /// that a late command can't reference the chunk. Ends then, or when a store reports another
     /// copy.

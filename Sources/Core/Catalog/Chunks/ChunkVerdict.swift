@@ -22,6 +22,6 @@ package enum ChunkVerdict: UInt8, WireMessage {
     /// The command is based on stale state: the reference count was corrected after the audit or
     /// contradicts it, or a node has received a newer instruction.
     case outdated = 10
-    /// A manifest references the chunk, but its deletion was already authorised. Data may be lost.
+    /// A manifest references the chunk, but its deletion was already authorized. Data may be lost.
     case lost = 11
 }

@@ -28,7 +28,7 @@ struct Chunks {
                 // A difference means that this isn't the chunk that the edge found.
                 if isShared, row.sealedLength != chunk.sealedLength { return chunk.name }
                 if row.checksum != chunk.checksum { return chunk.name }
-            case .markedForDeletion, .authorised, .deleted: return chunk.name
+            case .markedForDeletion, .authorized, .deleted: return chunk.name
             }
         }
         return nil
@@ -86,7 +86,7 @@ struct Chunks {
         switch row.lifecycle {
         case .referenced(let count): row.lifecycle = .referenced(count + 1)
         case .unreferenced: row.lifecycle = .referenced(1)
-        case .markedForDeletion, .authorised, .deleted:
+        case .markedForDeletion, .authorized, .deleted:
             brokenInvariant("chunk \(key) was referenced after it was marked for deletion")
         }
         self.indexFingerprint(fingerprint, of: chunk, in: slot, &row)

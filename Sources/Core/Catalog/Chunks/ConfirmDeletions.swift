@@ -21,9 +21,9 @@ import Wire
                     return .done
                 }
                 var row = before
-                if case .authorised(let holders) = before.lifecycle {
+                if case .authorized(let holders) = before.lifecycle {
                     let rest = holders.filter { $0 != self.node }
-                    row.lifecycle = rest.isEmpty ? .deleted(at: entry.now) : .authorised(rest)
+                    row.lifecycle = rest.isEmpty ? .deleted(at: entry.now) : .authorized(rest)
                 }
                 row.repair?.deleted(by: self.node, at: entry.index)
                 if row.repair?.isComplete ?? false { row.repair = nil }

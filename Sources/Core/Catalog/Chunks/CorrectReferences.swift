@@ -44,7 +44,7 @@ import Wire
         guard !overflows, count >= 0, correction.delta != 0 else { return .outdated }
         switch row.lifecycle {
         case .referenced, .unreferenced: break
-        // The deletion isn't authorised yet, so the chunk can be restored. Its row may list only
+        // The deletion isn't authorized yet, so the chunk can be restored. Its row may list only
         // the first store that reported it, or nodes removed since. Each must therefore verify its
         // copy, and the leader checks the chunk against the layout.
         case .markedForDeletion:
@@ -56,7 +56,7 @@ import Wire
             row.holders = []
             row.sealedLength = correction.sealedLength
             row.checksum = correction.checksum
-        case .authorised, .deleted: return .lost
+        case .authorized, .deleted: return .lost
         }
         entry.chunks.setReferences(to: UInt64(count), &row)
         row.corrected = entry.index

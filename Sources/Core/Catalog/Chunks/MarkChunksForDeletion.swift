@@ -39,7 +39,7 @@ import Wire
             row.lifecycle = .markedForDeletion(since)
             try entry.chunks.setRow(of: key, to: row, from: before)
             return .done
-        case .markedForDeletion, .authorised, .deleted: return .done
+        case .markedForDeletion, .authorized, .deleted: return .done
         }
     }
 
@@ -59,12 +59,12 @@ import Wire
             guard !row.nodes.contains(holder) else { return .done }
             guard row.nodes.count < CatalogLimits.nodesPerChunk else { return .limitReached }
             row.holders = (row.holders + [holder]).sorted()
-        case .authorised(let holders):
+        case .authorized(let holders):
             guard !holders.contains(holder) else { return .done }
             guard holders.count < CatalogLimits.holdersPerChunk else { return .limitReached }
-            row.lifecycle = .authorised((holders + [holder]).sorted())
+            row.lifecycle = .authorized((holders + [holder]).sorted())
         // No command can reference the chunk any more, so this copy is deleted like the others.
-        case .deleted: row.lifecycle = .authorised([holder])
+        case .deleted: row.lifecycle = .authorized([holder])
         }
         try entry.chunks.setRow(of: key, to: row, from: before)
         return .done

@@ -1,7 +1,7 @@
 import Wire
 
 /// The reason why a drive rejected a user's request. Raw values are stored and never change.
-package enum DriveRefusal: UInt8, CaseIterable, WireMessage {
+package enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
     /// The drive doesn't exist, or the user may not know that it does.
     case noSuchDrive = 1
     /// The item doesn't exist, or the user may not know that it does.

@@ -208,7 +208,7 @@ package enum CatalogLimits {
     ///
     /// 1. A store reports an orphan only after a grace period on its own clock (6 hours by
     ///    default).
-    /// 2. The group authorises the deletion after a grace period in log time (6 more hours).
+    /// 2. The group authorizes the deletion after a grace period in log time (6 more hours).
     /// 3. The group purges the tombstone `tombstoneLifetime` after the last store confirms.
     ///
     /// Even if both grace periods are zero, `tombstoneLifetime` exceeds this limit by 18 hours, so

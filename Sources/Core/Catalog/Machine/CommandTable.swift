@@ -37,7 +37,7 @@ package enum CommandTable {
 
         // Chunks.
         MarkChunksForDeletion.self,
-        AuthoriseDeletions.self,
+        AuthorizeDeletions.self,
         ConfirmDeletions.self,
         ForgetChunks.self,
         CorrectReferences.self,

@@ -182,7 +182,7 @@ package final class OpenEntry {
         self.begin(command)
         let result = try command.result(in: self)
         if command is CopyObject { try self.runPlantedBug() }
-        if CommandBug.dutyCrash.isPlanted, command is AuthoriseDeletions {
+        if CommandBug.dutyCrash.isPlanted, command is AuthorizeDeletions {
             throw .misuse("a planted bug crashes the leader")
         }
         guard self.meter.remainingRows >= 0 else { throw .aborted }

@@ -3,8 +3,8 @@ import Primitives
 
 /// A kind of row that belongs to a slot and moves with it between groups.
 ///
-/// Declare the kind next to its value type, and add a line to `SlotSection.kinds`. Moving and
-/// erasing slots need nothing more.
+/// Declare the kind next to its value type, and add a line to `SlotSection.kinds`,
+/// `CatalogKeys.Kind` and `RowSchema`.
 ///
 /// Keys consist of the kind's byte followed by the slot, so each kind's rows for consecutive slots
 /// form one range. Everything else about a slot's contents is an *index entry* derived from these

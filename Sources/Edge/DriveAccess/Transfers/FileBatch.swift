@@ -19,7 +19,7 @@ package struct FileBatch: Sendable {
         }
     }
 
-    /// What became of a file that wasn't refused.
+    /// The outcome for a file that wasn't refused.
     package enum Outcome: Sendable {
         case stored(PutFiles.Stored, NewFile)
         /// The precondition failed only because the drive already has this very file, as it does

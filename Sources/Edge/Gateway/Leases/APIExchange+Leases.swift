@@ -7,7 +7,7 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// What an edge collects about a request, in case that it ends in a lease.
+/// The details of a request that an edge needs to issue a lease for it.
 struct LeaseDraft {
     /// The arguments of `allowReuse`.
     struct Reuse: Sendable {

@@ -4,7 +4,7 @@ import ObjectAccess
 import Primitives
 import Wire
 
-/// How a request came by its lease, from which `Age` and `Cache-Status` follow.
+/// Whether a lease was issued or reused, which determines `Age` and `Cache-Status`.
 @Memberwise package struct LeaseUse: Sendable {
     package enum Source: Sendable {
         /// The lease was cached.

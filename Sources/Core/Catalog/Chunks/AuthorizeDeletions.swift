@@ -4,7 +4,7 @@ import Wire
 
 /// Instructs nodes to delete marked chunks whose grace period has elapsed, unless a
 /// `BackupLease` is valid.
-@Wire package struct AuthoriseDeletions: Command {
+@Wire package struct AuthorizeDeletions: Command {
     package static let rules = CommandRules(
         tag: 129, scope: .dataGroups, proposer: .leader, isIdempotent: true)
     private static let maxGrace: Duration = .seconds(1_000 * 86_400)
@@ -26,13 +26,13 @@ import Wire
                 }
                 switch before.lifecycle {
                 case .referenced, .unreferenced: return .notMarked
-                case .authorised, .deleted: return .done
+                case .authorized, .deleted: return .done
                 case .markedForDeletion(let since):
                     guard !isSuspended, entry.clock.age(of: since.time) >= self.grace else {
                         return .tooEarly
                     }
                     var row = before
-                    row.lifecycle = .authorised(
+                    row.lifecycle = .authorized(
                         Set(self.chunks[position].homes + before.nodes).sorted())
                     row.holders = []
                     row.repair = nil
