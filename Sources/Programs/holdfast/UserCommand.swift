@@ -165,7 +165,7 @@ enum UserCommand {
 
     /// Returns the new owner of the drives, or `nil` if the operator has confirmed their deletion.
     static func heir(_ call: Invocation) throws -> String? {
-        let heir = call.options.value("transfer-to")
+        let heir = try call.settings.require("transfer-to").value
         guard heir == "nobody" else { return heir }
         guard call.options.flag("yes") else {
             throw CommandError.usage(

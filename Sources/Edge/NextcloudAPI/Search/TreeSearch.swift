@@ -65,14 +65,16 @@ struct TreeSearch {
             try await self.addFavorites(below: Set(folders), to: &found)
         } else {
             var left = Self.maxItems
-            for folder in folders { try await self.add(below: folder, to: &found, &left) }
+            let deadline = self.request.deadline
+            for folder in folders { try await self.add(below: folder, to: &found, &left, deadline) }
         }
         return found.all
     }
 
     /// Evaluates the condition for the items that the search index preselects, newest first.
     private func add(
-        below folder: DriveItem, to found: inout SearchResults, _ left: inout Int
+        below folder: DriveItem, to found: inout SearchResults, _ left: inout Int,
+        _ deadline: Instant
     ) async throws {
         let condition = found.criteria.condition
         let part = condition.namePart
@@ -82,7 +84,7 @@ struct TreeSearch {
         search.indexingTimeout = Self.indexingTimeout
         var count = 0
         repeat {
-            let page = try await search.page(below: folder, deadline: self.request.deadline)
+            let page = try await search.page(below: folder, deadline: deadline)
             guard page.unavailable.isEmpty else {
                 throw DAVProblem(.unavailable, "\(folder.drive) can't be searched right now")
             }

@@ -54,6 +54,8 @@ struct BulkUpload {
         let body = ExchangeBody(self.request.exchange)
         var members: [JSONValue.Member] = []
         var batch: [File] = []
+        // Once a lookup has timed out, the remaining files fail without waiting.
+        var outage: DAVProblem?
         while true {
             let event: MultipartDecoder.Event
             do throws(MultipartError) { event = try parts.next() } catch {
@@ -82,8 +84,13 @@ struct BulkUpload {
                     throw DAVProblem(
                         .contentTooLarge, "Send at most \(Self.maxFiles) files at once")
                 }
-                do { batch.append(try await self.file(part, at: path)) } catch {
-                    members.append(.init(path, Self.describe(DAVProblem(of: error))))
+                do {
+                    if let outage { throw outage }
+                    batch.append(try await self.file(part, at: path))
+                } catch {
+                    let problem = DAVProblem(of: error)
+                    if problem.status == .unavailable { outage = problem }
+                    members.append(.init(path, Self.describe(problem)))
                 }
                 let batchBytes = batch.reduce(0) { $0 + $1.bytes.count }
                 if batch.count == Self.maxConcurrency || batchBytes >= Self.maxBatchBytes {

@@ -100,11 +100,12 @@ struct Listing {
     ) async throws -> [Item] {
         var missed: [Item] = []
         var start: [ChangePosition] = []
+        let deadline = self.request.deadline
         repeat {
             let query = ItemChangesQuery(
                 below: self.folder, since: change, in: self.drive, for: self.request.subject,
                 start: start)
-            let changes = try await self.request.query(query)
+            let changes = try await self.request.drives.query(query, deadline: deadline)
             guard changes.isComplete, missed.count <= Self.pageItems,
                 self.listed.count < Self.maxRememberedItems
             else {
