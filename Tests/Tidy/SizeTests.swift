@@ -5,6 +5,11 @@ import Testing
 struct SizeTests {
     private static let extensionFiles = 8
     private static let storedProperties = 25
+    /// The lines of code that each layer may have. A commit that raises one says why.
+    private static let lineBudgets = [
+        "C": 2_650, "Base": 3_950, "Core": 41_300, "Runtime": 14_700, "Cluster": 18_400,
+        "Web": 11_900, "Edge": 42_750, "Client": 19_250, "Programs": 14_750, "Testing": 22_050,
+    ]
 
     private static let modifiers =
         #"(?:(?:package|public|private|fileprivate|final|indirect|@\S+) )*"#
@@ -52,6 +57,14 @@ struct SizeTests {
             try SourceTree.files(under: $0, extensions: ["swift", "c", "h", "cc", "js", "py"])
         }
         #expect(files.filter { $0.lines.count > 501 }.map(\.path) == [])
+    }
+
+    @Test(arguments: ImportTests.layers)
+    func `each layer stays within its line budget`(layer: String) throws {
+        let files = try SourceTree.files(
+            under: "Sources/\(layer)", extensions: ["swift", "c", "h", "cc", "js"])
+        let lines = files.reduce(0) { $0 + $1.lines.count - 1 }
+        #expect(lines <= Self.lineBudgets[layer, default: 0])
     }
 
     @Test func `no type is extended in more than eight files`() throws {
