@@ -88,6 +88,8 @@ enum TextbookOperations {
         }
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: max(first.size, 1))
         plan.fingerprint = SHA256.hash(stated.flatMap(\.hash))
+        // If the chunks are blocks, this is the hash by which the drive finds content that it has.
+        if first.size == CatalogLimits.blockBytes { plan.details.contentHash = plan.fingerprint }
         let (name, upload) = try await self.open(
             plan, named: try document.requiredText("name"),
             type: try document.mediaType("mimeType"), request)
@@ -159,9 +161,17 @@ enum TextbookOperations {
         {
             return Set(hashes.values)
         }
-        let found = try await request.find(file)
+        let found = try await request.drive(file.drive).find(file.path, withBytes: true)
         guard let stored = found.item.file else { throw DriveRefusal.wrongKind }
-        return try await uploads.hashes(of: stored, in: file.drive, deadline: request.deadline)
+        var hashes = try await uploads.hashes(
+            of: stored, in: file.drive, deadline: request.deadline)
+        // Content that the drive already had may have arrived in other chunks than its blocks.
+        if let object = found.object {
+            let reader = try await request.drives.objects.read(
+                object, in: file.drive, on: request.exchange.loop, deadline: request.deadline)
+            try await FileBlocks(reader).forEachRecorded { hashes.insert($0.digest.sha256) }
+        }
+        return hashes
     }
 
     private static let chunkStatuses = ["not-uploaded", "uploading", "uploaded"]
