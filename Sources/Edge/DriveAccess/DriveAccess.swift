@@ -187,7 +187,10 @@ package final class DriveAccess: Sendable {
         if !isOwn, !isInline {
             self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
         }
-        let outcome = try await self.store(source, upload, in: bucket, on: loop, deadline: deadline)
+        let outcome: DriveOutcome
+        do {
+            outcome = try await self.store(source, upload, in: bucket, on: loop, deadline: deadline)
+        } catch AccessError.quotaExceeded { throw DriveRefusal.quotaExceeded }
         switch outcome {
         case .itemChanged(let place):
             self.objects.newFiles.add(place.item, in: upload.drive)
@@ -224,22 +227,38 @@ package final class DriveAccess: Sendable {
         }
     }
 
-    private static let largeFileBytes: UInt64 = 8 << 20
+    /// Returns a drive's free quota, or `nil` if it is unlimited. It asks as the owner, since an
+    /// uploader may not see the usage.
+    func freeBytes(in drive: BucketName, deadline: Instant) async throws -> UInt64? {
+        let owner = try await self.objects.buckets.owner(of: drive, deadline: deadline)
+        guard let user = UserName(owner.text) else { return nil }
+        let usage = try await self.query(DriveQuery(drive, for: user), deadline: deadline)
+        return usage.row.freeBytes(beside: usage.root)
+    }
 
-    /// A placeholder: uploads to drives are never looked up by key.
-    private static let uploadKey = ObjectKey("file")
+    /// Returns the size at which to cut off a body without a length, which no preflight can judge.
+    private func quotaBytes(for upload: Upload, deadline: Instant) async throws -> UInt64 {
+        guard upload.stated.sizeBytes == nil,
+            let free = try await self.freeBytes(in: upload.drive, deadline: deadline)
+        else { return .max }
+        let query = ItemQuery(upload.path, in: upload.drive, for: upload.subject)
+        let replaced = try await self.objects.metadata.query(query, deadline: deadline).found
+        let replacedBytes = replaced?.item.file?.head.size ?? 0
+        return min(free, .max - replacedBytes) + replacedBytes
+    }
+
+    private static let largeFileBytes: UInt64 = 8 << 20
 
     /// Stores a file's content, without committing it to the tree.
     func write(
         _ source: any BodySource, _ stated: DeclaredBody, _ attributes: ObjectAttributes,
-        _ details: FileDetails, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
+        _ details: FileDetails, in bucket: OpenBucket, quotaBytes: UInt64 = .max,
+        on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> (NewFile, WrittenBody) {
-        guard let key = Self.uploadKey else {
-            brokenInvariant("the upload key constant must be a valid key")
-        }
+        let destination = BodyDestination(
+            key: OpenFileUpload.key, bucket: bucket, quotaBytes: quotaBytes)
         let body = try await self.objects.bodies.write(
-            source, stated, for: BodyDestination(key: key, bucket: bucket), on: loop,
-            deadline: deadline)
+            source, stated, for: destination, on: loop, deadline: deadline)
         return (NewFile(body, attributes: attributes, details: details), body)
     }
 
@@ -250,7 +269,8 @@ package final class DriveAccess: Sendable {
         let bodies = self.objects.bodies
         let sender = LiveSubject(upload.subject, self)
         let (file, body) = try await self.write(
-            source, upload.stated, upload.attributes, upload.details, in: bucket, on: loop,
+            source, upload.stated, upload.attributes, upload.details, in: bucket,
+            quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline), on: loop,
             deadline: deadline)
         let subject = try await sender.current(deadline: body.commitDeadline)
         func put(_ content: FileContent) -> PutFile {
@@ -278,7 +298,10 @@ package final class DriveAccess: Sendable {
             return try await bodies.submit(
                 put(.upload(long.name.id, revision: long.revision, long.parts)), referencing: long,
                 on: loop, deadline: body.commitDeadline
-            ) { (outcome) throws(AccessError) in outcome }
+            ) { (outcome) throws(AccessError) in
+                if case .driveRefused = outcome { bodies.abandon(long, on: loop) }
+                return outcome
+            }
         }
     }
 

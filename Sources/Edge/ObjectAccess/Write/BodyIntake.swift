@@ -13,6 +13,7 @@ import Telemetry
 struct BodyIntake {
     private let writer: BodyWriter
     private let stated: DeclaredBody
+    private let quotaBytes: UInt64
     private let loop: any EventLoop
     /// The number of bytes received so far.
     private var receivedBytes: UInt64 = 0
@@ -26,9 +27,10 @@ struct BodyIntake {
     /// If a step takes longer than this to fill, the next step is only one frame.
     private static let quickFill: Duration = .seconds(1)
 
-    init(_ writer: BodyWriter, _ stated: DeclaredBody, on loop: any EventLoop) {
+    init(_ writer: BodyWriter, _ stated: DeclaredBody, quotaBytes: UInt64, on loop: any EventLoop) {
         self.writer = writer
         self.stated = stated
+        self.quotaBytes = quotaBytes
         self.loop = loop
         self.chunkBytes = writer.settings.chunkBytes
     }
@@ -113,6 +115,7 @@ struct BodyIntake {
             if self.receivedBytes > self.writer.settings.maxBodyBytes {
                 throw .bodyTooLarge(limitBytes: self.writer.settings.maxBodyBytes)
             }
+            if self.receivedBytes > self.quotaBytes { throw .quotaExceeded }
             if self.writer.budget.hasWaiters, draft.plainBytes >= Self.firstBytes,
                 self.loop.now - begun >= Self.quickFill, self.bytesLeft(in: draft) > 0
             {

@@ -28,7 +28,7 @@ struct BodyUpload {
         self.destination = destination
         self.stated = stated
         self.loop = loop
-        self.intake = BodyIntake(writer, stated, on: loop)
+        self.intake = BodyIntake(writer, stated, quotaBytes: destination.quotaBytes, on: loop)
         self.digests = BodyDigests(
             for: stated, isFile: destination.bucket.bucket.isDrive)
     }

@@ -64,7 +64,7 @@ extension BodyWriter {
 
     /// Aborts the upload of a failed body in the background. If that fails too, metadata eventually
     /// removes it like any other abandoned upload.
-    func abandon(_ upload: ImplicitUpload, on loop: any EventLoop) {
+    package func abandon(_ upload: ImplicitUpload, on loop: any EventLoop) {
         self.counters.longBodiesAbandoned.add()
         _ = loop.spawn {
             do throws(AccessError) {

@@ -11,6 +11,8 @@ import Primitives
     package private(set) var allowsInline: Bool = true
     /// The chunks that the client stated, if any.
     package private(set) var chunks: [DeclaredChunk] = []
+    /// The size beyond which the body is cut off with `.quotaExceeded`.
+    package private(set) var quotaBytes: UInt64 = .max
 }
 
 /// A body that is durable on enough stores. It becomes visible once a command references it.
