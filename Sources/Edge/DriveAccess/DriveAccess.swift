@@ -3,7 +3,7 @@
 //
 // Start with `DriveAccess`, which finds and stores files, and `DriveHandle`, which lists, moves,
 // deletes and restores them. `DriveJobs` runs long copies, `FileUploads` handles resumable uploads,
-// and `Accounts` manages users and teams.
+// and `Accounts` manages users and teams. `DriveObjects` presents files as objects, for S3.
 
 import Catalog
 import ClusterClient
@@ -26,6 +26,7 @@ package final class DriveAccess: Sendable {
     package let linkPasswords: LinkPasswords
     package let reads: ReadAudit
     let thumbnails: ThumbnailDecoder
+    let newFiles: NewFiles
     /// The process-wide instance, if this one belongs to a request.
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
@@ -41,6 +42,7 @@ package final class DriveAccess: Sendable {
         self.linkPasswords = LinkPasswords(self.passwords, objects)
         self.reads = ReadAudit(objects, registry: registry)
         self.thumbnails = ThumbnailDecoder(objects.environment, logger: logger)
+        self.newFiles = NewFiles()
         self.shared = nil
     }
 
@@ -51,6 +53,7 @@ package final class DriveAccess: Sendable {
         self.linkPasswords = drives.linkPasswords
         self.reads = drives.reads
         self.thumbnails = drives.thumbnails
+        self.newFiles = drives.newFiles
         self.shared = drives.withoutLease
     }
 
@@ -152,7 +155,13 @@ package final class DriveAccess: Sendable {
         package var stated = DeclaredBody()
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
-        package var createsParents = false
+        /// See `PutOptions.statedChunks`.
+        var statedChunks: [DeclaredChunk] = []
+        var missingFolders = MissingFolders.refused
+        package var createsParents: Bool {
+            get { self.missingFolders != .refused }
+            set { self.missingFolders = newValue ? .created : .refused }
+        }
         package var precondition = ItemPrecondition.none
         /// If set, the command is a `SaveFile`. The body must be small enough to be stored inline.
         package var conditions: SaveFile.Conditions?
@@ -193,12 +202,21 @@ package final class DriveAccess: Sendable {
         } catch AccessError.quotaExceeded { throw DriveRefusal.quotaExceeded }
         switch outcome {
         case .itemChanged(let place):
-            self.objects.newFiles.add(place.item, in: upload.drive)
+            self.newFiles.add(place.item, in: upload.drive)
             return place.maskingName(as: upload.path.names.last)
         case .driveRefused(let refusal): throw refusal
         case .bucketReplaced: throw self.objects.buckets.bucketReplaced(bucket)
         case .chunkMarkedForDeletion: throw self.objects.bodies.lateCommit()
         }
+    }
+
+    /// Submits a command that turns the parts of an upload into a file, and queues its thumbnails.
+    package func commit<C: Command>(
+        _ command: C, in drive: BucketName, deadline: Instant
+    ) async throws -> LocatedItem where C.Outcome == DriveOutcome {
+        let place = try await self.change(command, deadline: deadline)
+        self.newFiles.add(place.item, in: drive)
+        return place
     }
 
     /// Returns a drive's bucket, with its key.
@@ -252,11 +270,12 @@ package final class DriveAccess: Sendable {
     /// Stores a file's content, without committing it to the tree.
     func write(
         _ source: any BodySource, _ stated: DeclaredBody, _ attributes: ObjectAttributes,
-        _ details: FileDetails, in bucket: OpenBucket, quotaBytes: UInt64 = .max,
+        _ details: FileDetails, in bucket: OpenBucket, chunks: [DeclaredChunk] = [],
+        quotaBytes: UInt64 = .max,
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> (NewFile, WrittenBody) {
         let destination = BodyDestination(
-            key: OpenFileUpload.key, bucket: bucket, quotaBytes: quotaBytes)
+            key: OpenFileUpload.key, bucket: bucket, chunks: chunks, quotaBytes: quotaBytes)
         let body = try await self.objects.bodies.write(
             source, stated, for: destination, on: loop, deadline: deadline)
         return (NewFile(body, attributes: attributes, details: details), body)
@@ -270,14 +289,14 @@ package final class DriveAccess: Sendable {
         let sender = LiveSubject(upload.subject, self)
         let (file, body) = try await self.write(
             source, upload.stated, upload.attributes, upload.details, in: bucket,
+            chunks: upload.statedChunks,
             quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline), on: loop,
             deadline: deadline)
         let subject = try await sender.current(deadline: body.commitDeadline)
         func put(_ content: FileContent) -> PutFile {
             var put = PutFile(
                 file, content, to: upload.path, in: upload.drive, by: subject,
-                missingFolders: upload.createsParents ? .created : .refused,
-                precondition: upload.precondition)
+                missingFolders: upload.missingFolders, precondition: upload.precondition)
             put.imported = upload.imported
             return put
         }

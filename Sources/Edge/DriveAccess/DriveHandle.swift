@@ -277,7 +277,7 @@ package struct DriveHandle {
         try await self.access.query(query, deadline: self.deadline())
     }
 
-    private func change<C: Command>(
+    func change<C: Command>(
         _ command: C
     ) async throws -> LocatedItem where C.Outcome == DriveOutcome {
         try await self.access.change(command, deadline: self.deadline())

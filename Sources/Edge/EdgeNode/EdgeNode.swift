@@ -100,7 +100,7 @@ package final class EdgeNode: Sendable {
                 domains: settings.domains, publicURL: settings.publicURL, isOwnName: isOwnName),
             apis: apis,
             s3: S3API(
-                access: access, authenticator: authenticator, users: users, reads: drives.reads,
+                drives: drives, authenticator: authenticator, users: users,
                 region: settings.region),
             web: web, crossOrigin: CrossOriginGate(buckets: access.buckets), limits: self.limits,
             leases: LeaseTable(

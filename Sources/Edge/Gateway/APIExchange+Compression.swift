@@ -1,7 +1,7 @@
 import Catalog
 import Compression
+import DriveAccess
 import HTTPSyntax
-import ObjectAccess
 import Primitives
 
 extension APIExchange {

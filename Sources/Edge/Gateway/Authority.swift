@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import DriveAccess
 import IORuntime
 import ObjectAccess
 import Primitives

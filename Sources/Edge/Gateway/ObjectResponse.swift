@@ -42,7 +42,7 @@ package struct ObjectResponse: Sendable {
     /// - Throws: `Refusal` if the object is missing or unreadable, a precondition fails, or the
     ///   range is unsatisfiable.
     package func serve(
-        _ object: HashedObject, of access: ObjectAccess, to exchange: APIExchange
+        _ object: HashedObject, of access: any ObjectStore, to exchange: APIExchange
     ) async throws {
         // Part boundaries are only available from a reader.
         if exchange.head.method == .head, self.part == nil {

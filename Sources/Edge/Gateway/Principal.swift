@@ -1,8 +1,4 @@
 import Catalog
-import DriveAccess
-import HTTPTransport
-import IORuntime
-import ObjectAccess
 
 /// The authenticated sender of a request.
 package struct Principal: Equatable, Sendable {
@@ -38,21 +34,5 @@ package struct Principal: Equatable, Sendable {
         subject.teams = self.teams
         subject.origin = RequestOrigin(address: address, label: self.label)
         return subject
-    }
-}
-
-extension ObjectAccess {
-    /// Creates an access that acts for a principal, and is bound to the request's lease.
-    ///
-    /// - Parameter reads: Records the files that it reads in drives.
-    package convenience init(
-        _ access: ObjectAccess, for principal: Principal, _ exchange: APIExchange,
-        reads: ReadAudit? = nil
-    ) {
-        let loop = exchange.loop
-        self.init(
-            access, lease: exchange.lease,
-            for: principal.subject(at: exchange.auditAddress(exchange.clientAddress))
-        ) { item, drive, subject in reads?.note(item, in: drive, by: subject, on: loop) }
     }
 }

@@ -1,7 +1,7 @@
 // ObjectAccess implements the object operations that all of an edge's APIs share: put, read, copy,
 // list, delete and multipart uploads. It splits bodies into compressed and encrypted chunks, writes
 // them to stores, commits their metadata, and caches what it reads. It knows nothing about HTTP.
-// `DrivePaths` maps these operations onto a drive's folders, for S3.
+// Nor does it know a drive's folders and permissions: DriveAccess builds those on its bodies.
 //
 // Start with `ObjectAccess.put` and `BodyWriter` for writes, `ObjectAccess.read` and `ObjectReader`
 // for reads, and `CurrentObjects` for how cached metadata stays linearizable.
@@ -17,7 +17,7 @@ import Telemetry
 ///
 /// Besides the errors that it lists, every operation can throw those of `Metadata.submit` and
 /// `Metadata.query`.
-package final class ObjectAccess: Sendable {
+package final class ObjectAccess: ObjectStore {
     package let environment: any Environment
     package let metadata: Metadata
     package let counters: ObjectAccessCounters
@@ -25,17 +25,8 @@ package final class ObjectAccess: Sendable {
     package let bodies: BodyWriter
     let currentObjects: CurrentObjects
     package let driveWatchers: DriveWatchers
-    package let newFiles: NewFiles
     let chunkReader: ChunkReader
     package let blocks: BlockReader
-    /// Whether operations on a drive act as its owner instead of `caller`.
-    private let isForOwners: Bool
-    /// The caller, or `nil` for one who cannot have permissions in drives.
-    private let caller: LiveSubject?
-    private let onRead: ReadObserver?
-
-    /// Learns that a file in a drive was opened for reading by its key.
-    package typealias ReadObserver = @Sendable (Item, _ drive: BucketName, Subject) -> Void
 
     package init(
         _ settings: ObjectAccessSettings, environment: any Environment, cluster: ClusterClient,
@@ -56,36 +47,10 @@ package final class ObjectAccess: Sendable {
         self.currentObjects = CurrentObjects(
             settings, environment: environment, buckets: self.buckets, counters: self.counters)
         self.driveWatchers = DriveWatchers(cluster, self.currentObjects.heads)
-        self.newFiles = NewFiles()
-        self.isForOwners = true
-        self.caller = nil
-        self.onRead = nil
     }
 
     /// Derives an instance for one request. It commits nothing once the lease is revoked.
-    package convenience init(_ access: ObjectAccess, lease: AccessLease) {
-        self.init(
-            access, lease, isForOwners: access.isForOwners, caller: access.caller,
-            onRead: access.onRead)
-    }
-
-    /// Derives an instance for one request and its caller. In drives it is limited to the caller's
-    /// permissions, and the audit log names the caller.
-    ///
-    /// - Parameter caller: The caller, or `nil` for one who cannot have permissions in drives.
-    package convenience init(
-        _ access: ObjectAccess, lease: AccessLease, for caller: Subject?,
-        onRead: ReadObserver? = nil
-    ) {
-        self.init(
-            access, lease, isForOwners: false, caller: caller.map { LiveSubject($0, access) },
-            onRead: onRead)
-    }
-
-    private init(
-        _ access: ObjectAccess, _ lease: AccessLease, isForOwners: Bool, caller: LiveSubject?,
-        onRead: ReadObserver?
-    ) {
+    package init(_ access: ObjectAccess, lease: AccessLease) {
         self.environment = access.environment
         self.metadata = Metadata(cluster: access.metadata.cluster, lease: lease)
         self.counters = access.counters
@@ -95,36 +60,13 @@ package final class ObjectAccess: Sendable {
         (self.bodies, self.buckets) = (bodies, bodies.buckets)
         self.currentObjects = access.currentObjects
         self.driveWatchers = access.driveWatchers
-        self.newFiles = access.newFiles
         self.chunkReader = access.chunkReader
         self.blocks = access.blocks
-        self.isForOwners = isForOwners
-        self.caller = caller
-        self.onRead = onRead
     }
 
     /// The deadline for a call that starts now.
     package var callDeadline: Instant {
         self.environment.now + self.metadata.cluster.settings.callTimeout
-    }
-
-    /// Returns a drive's files as objects, or `nil` if the bucket is not a drive.
-    func paths(in bucket: Bucket, deadline: Instant) async throws(AccessError) -> DrivePaths? {
-        guard bucket.isDrive, let owner = UserName(bucket.owner.text) else { return nil }
-        guard !self.isForOwners else {
-            return DrivePaths(bucket.name, self.metadata, for: owner.subject)
-        }
-        guard let caller = self.caller else { throw .forbidden }
-        return DrivePaths(
-            bucket.name, self.metadata, for: try await caller.latest(deadline: deadline),
-            onRead: self.onRead)
-    }
-
-    func paths(
-        in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> DrivePaths? {
-        let known = try await self.buckets.cachedBucket(bucket, deadline: deadline)
-        return try await self.paths(in: known, deadline: deadline)
     }
 
     /// Deletes the current version, or adds a delete marker if the bucket is versioned. Succeeds if
@@ -136,10 +78,6 @@ package final class ObjectAccess: Sendable {
         _ key: ObjectKey, in bucket: BucketName, precondition: ObjectPrecondition = .none,
         deadline: Instant
     ) async throws(AccessError) -> Deletion {
-        if let paths = try await self.paths(in: bucket, deadline: deadline) {
-            try await paths.delete(key, precondition, deadline: deadline)
-            return .gone
-        }
         let delete = DeleteObject(bucket: bucket, key: key, precondition: precondition)
         switch try await self.metadata.submit(delete, deadline: deadline) {
         case .objectDeleted: return .gone
@@ -156,9 +94,6 @@ package final class ObjectAccess: Sendable {
     package func list(
         _ list: ListObjects, deadline: Instant
     ) async throws(AccessError) -> ObjectPage {
-        if let paths = try await self.paths(in: list.bucket, deadline: deadline) {
-            return try await paths.list(list, deadline: deadline)
-        }
         switch try await self.metadata.query(ObjectsQuery(list), deadline: deadline) {
         case .found(let page): return page
         case .noSuchBucket, .absent: throw .noSuchBucket(list.bucket)

@@ -1,38 +1,35 @@
 // S3API serves buckets over the Amazon S3 REST API.
 //
 // Start with `S3API`, which authenticates a request, and `Routes.swift`, which maps it to an
-// operation. Operations take an `S3Request`, call `ObjectAccess`, and throw `S3Refusal`.
+// operation. Operations take an `S3Request`, call an `ObjectStore`, and throw `S3Refusal`.
 // `ops/reference/s3-compatibility.md` lists what is supported.
 
 import DriveAccess
 import Gateway
 import HTTPSyntax
-import ObjectAccess
 
 /// The S3 API of an edge (Amazon S3 API Reference).
 package struct S3API: EdgeAPI {
     package static var bucketNameOffset: Int? { 1 }
     package static func handles(_ head: RequestHead) -> Bool { true }
 
-    private let access: ObjectAccess
+    private let drives: DriveAccess
     private let authority: Authority
     private let authenticator: RequestAuthenticator
     private let users: UserAuthenticator
-    private let reads: ReadAudit
     private let region: String
 
     /// Creates the API.
     ///
     /// - Parameter region: The region name to report to clients.
     package init(
-        access: ObjectAccess, authenticator: RequestAuthenticator, users: UserAuthenticator,
-        reads: ReadAudit, region: String
+        drives: DriveAccess, authenticator: RequestAuthenticator, users: UserAuthenticator,
+        region: String
     ) {
-        self.access = access
-        self.authority = Authority(access)
+        self.drives = drives
+        self.authority = Authority(drives.objects)
         self.authenticator = authenticator
         self.users = users
-        self.reads = reads
         self.region = region
     }
 
@@ -43,7 +40,7 @@ package struct S3API: EdgeAPI {
             !exchange.head.headers.contains("authorization")
         {
             return try await PostObjectOperation.post(
-                exchange, self.access, self.authority, self.authenticator)
+                exchange, self.drives, self.authority, self.authenticator)
         }
         if S3Call.isBucketPath(exchange.path), exchange.head.method == .head {
             // Most clients look up the region before they sign anything.
@@ -55,8 +52,7 @@ package struct S3API: EdgeAPI {
         let call = try S3Call(exchange.head.method, path: exchange.path, query: query)
         let request = S3Request(
             exchange: exchange, query: query, requester: requester,
-            access: ObjectAccess(
-                self.access, for: requester.principal, exchange, reads: self.reads),
+            stores: ObjectStores(self.drives, for: requester.principal, exchange),
             authority: self.authority, region: self.region)
         try await call.perform(request)
     }

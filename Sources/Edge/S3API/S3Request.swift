@@ -10,7 +10,7 @@ package struct S3Request {
     let exchange: APIExchange
     let query: S3Query
     let requester: Requester
-    let access: ObjectAccess
+    let stores: ObjectStores
     let authority: Authority
     /// The value of `LocationConstraint`. Signatures may name any region.
     let region: String
@@ -18,6 +18,11 @@ package struct S3Request {
     var owner: OwnerID { self.requester.principal.owner }
     var headers: Headers { self.exchange.head.headers }
     var deadline: Instant { self.exchange.deadline }
+    var access: ObjectAccess { self.stores.plain }
+
+    func store(of bucket: BucketName) async throws(AccessError) -> any ObjectStore {
+        try await self.stores.store(of: bucket, deadline: self.deadline)
+    }
 
     /// Throws unless the requester may perform an action on a resource.
     ///

@@ -1,5 +1,5 @@
 import Catalog
-import ObjectAccess
+import DriveAccess
 import Primitives
 
 /// A file's icon, and how a link page previews it. `files/file-types.js` applies the same rules in

@@ -6,7 +6,7 @@ import SimulatedRuntime
 extension SimulatedClient {
     package func copy(
         _ source: ObjectKey, to target: ObjectKey, through machine: SimulatedNode
-    ) async -> Reply<CopiedObject> {
+    ) async -> Reply<CompletedObject> {
         await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
             let outcome = try await access.copy(
                 CopySource(ObjectName(bucket: self.bucket, key: source)),

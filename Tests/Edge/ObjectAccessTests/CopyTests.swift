@@ -18,7 +18,7 @@ import Testing
     private static func copy(
         _ source: ObjectName, to target: ObjectName, _ options: CopyOptions = CopyOptions(),
         in world: AccessWorld, check: (ObjectHead) -> Unwanted? = { _ in nil }
-    ) async throws -> CopiedObject {
+    ) async throws -> CompletedObject {
         try await world.access.copy(
             CopySource(source), to: target, options, on: world.loop,
             deadline: world.loop.now + .seconds(20),

@@ -31,7 +31,7 @@ extension DriveAccess {
     /// Generates the thumbnails of uploaded files until the task is cancelled: one file at a time,
     /// and only while no request is generating any. A failure is left to the file's first view.
     package func generateThumbnailsAhead(on loop: any EventLoop) async {
-        while let file = await self.objects.newFiles.next(on: loop) {
+        while let file = await self.newFiles.next(on: loop) {
             while self.thumbnails.slots.heldBytes > 0 {
                 do { try await loop.sleep(for: Self.idlePollInterval) } catch { return }
             }

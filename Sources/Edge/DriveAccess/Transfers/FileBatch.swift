@@ -171,7 +171,7 @@ extension DriveAccess {
             let file = files[index].file
             switch outcome {
             case .stored(let stored):
-                self.objects.newFiles.add(stored, file, in: drive)
+                self.newFiles.add(stored, file, in: drive)
                 results.append(.success(.stored(stored, file)))
             case .refused(.changed):
                 results.append(

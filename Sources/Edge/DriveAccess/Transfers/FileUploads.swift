@@ -182,8 +182,8 @@ package struct FileUploads: Sendable {
             // Hashing a large file takes its own time.
             let deadline = max(deadline, self.drives.objects.callDeadline)
             do {
-                let place = try await self.drives.change(complete, deadline: deadline)
-                self.drives.objects.newFiles.add(place.item, in: name.bucket)
+                let place = try await self.drives.commit(
+                    complete, in: name.bucket, deadline: deadline)
                 return place.maskingName(as: path?.names.last ?? upload.name)
             } catch {
                 guard error as? DriveRefusal == .changed else { throw error }

@@ -1,7 +1,7 @@
 import Catalog
+import DriveAccess
 import Formats
 import HTTPSyntax
-import ObjectAccess
 import Primitives
 
 /// The JSON representation of a file or folder.

@@ -54,13 +54,14 @@ enum PartOperations {
             let number = Int(request.captures[1]).flatMap({ PartNumber($0) }),
             let key = request.parameter("fileName").flatMap({ ObjectKey($0) })
         else { throw Refusal(of: DriveRefusal.noSuchUpload) }
-        let head = request.exchange.head
-        let stated = try PutOptions(head).stated
+        var options = PutOptions()
+        options.stated = try PutOptions(request.exchange.head).stated
         let body = ExchangeBody(request.exchange)
         let part: StoredPart
         do {
-            part = try await request.drives.objects.putPart(
-                number, of: UploadID(rawValue: id), of: key, in: drive, body, stated: stated,
+            part = try await DriveObjects(request.drives, for: request.subject).putPart(
+                number, of: UploadID(rawValue: id), of: ObjectName(bucket: drive, key: key), body,
+                options,
                 on: request.exchange.loop, deadline: request.deadline)
         } catch { throw body.refusal ?? error }
         await request.respond(.ok) { $0.add(etag: part.etag) }
@@ -72,8 +73,10 @@ enum PartOperations {
         let document = try await request.document(limitBytes: 1 << 20)
         let (key, id) = (try self.key(document), try self.id(document))
         let wanted = try self.parts(document)
+        let store = DriveObjects(request.drives, for: try request.subject)
         let result = try await request.drives.objects.completeUpload(
-            id, of: key, in: user.drive, on: request.exchange.loop, deadline: request.deadline
+            id, of: key, in: user.drive, through: store, on: request.exchange.loop,
+            deadline: request.deadline
         ) { contents in Self.choose(wanted, from: contents) }
         switch result {
         case .failure(let refusal): throw refusal

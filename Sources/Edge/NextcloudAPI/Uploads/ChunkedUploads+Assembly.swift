@@ -48,8 +48,8 @@ extension ChunkedUploads {
             file, .upload(folder.id, revision: revision, table, leftOut: leftOut),
             to: target.path, in: self.drive, by: self.request.subject,
             precondition: precondition)
-        let place = try await self.request.drives.change(put, deadline: self.request.deadline)
-        self.request.drives.objects.newFiles.add(place.item, in: self.drive)
+        let place = try await self.request.drives.commit(
+            put, in: self.drive, deadline: self.request.deadline)
         await FileMethods.respond(
             place, in: self.drive, isNew: target.place == nil, self.request)
     }

@@ -153,9 +153,12 @@ struct ChunkedUploads {
                 "Name each chunk by its number, offset or range. Chunks must have at least "
                     + "\(folder.plan.unit) bytes, and the file at most 10,000 times that")
         }
+        var options = PutOptions()
+        options.stated = stated
         do {
-            return try await self.request.drives.objects.putPart(
-                number, of: folder.id, of: folder.key, in: self.drive, body, stated: stated,
+            return try await DriveObjects(self.request.drives, for: self.request.subject).putPart(
+                number, of: folder.id, of: ObjectName(bucket: self.drive, key: folder.key), body,
+                options,
                 on: self.request.exchange.loop, deadline: self.request.deadline)
         } catch { throw body.problem ?? error }
     }

@@ -23,23 +23,6 @@ extension ObjectAccess {
         _ object: HashedObject, _ version: VersionName?, withContent: Bool, age: ReadAge,
         deadline: Instant
     ) async throws(AccessError) -> CurrentObject {
-        // Signed links don't reach drives, and have their own rules for metadata outages.
-        if age == .current,
-            let paths = try await self.paths(in: object.name.bucket, deadline: deadline)
-        {
-            guard version == nil else { throw .noSuchVersion }
-            if DrivePaths.isFolder(object.name.key) {
-                let bucket = try await self.buckets.cachedBucket(
-                    object.name.bucket, deadline: deadline)
-                let head = try await paths.findFolder(
-                    object.name.key, sealedFor: bucket.version, deadline: deadline)
-                return .present(head, .plain([]))
-            }
-            let found = try await paths.find(
-                object.name.key, withBytes: withContent, deadline: deadline)
-            return try await self.currentObjects.open(
-                found, in: object.name.bucket, deadline: deadline)
-        }
         guard let version else {
             return try await self.currentObjects.find(
                 object, withContent: withContent, age: age, deadline: deadline)
@@ -72,7 +55,7 @@ extension ObjectAccess {
         return try await self.read(object, in: bucket, on: loop, deadline: deadline)
     }
 
-    /// Opens parts of an upload in a drive for reading, as the file that they would make.
+    /// Opens parts of an upload for reading, as the object that they would make.
     package func read(
         _ parts: PartTable, of upload: UploadName, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> ObjectReader {

@@ -28,8 +28,8 @@ package struct CopyOptions: Sendable {
     package init() {}
 }
 
-/// The version that a copy created.
-@Memberwise package struct CopiedObject: Equatable, Sendable {
+/// The version that a copy or a multipart upload created.
+@Memberwise package struct CompletedObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
     package let etag: ObjectETag
@@ -38,8 +38,32 @@ package struct CopyOptions: Sendable {
 }
 
 extension ObjectAccess {
+    package func copy(
+        _ head: ObjectHead, of source: ObjectKey, to target: ObjectName, _ options: CopyOptions,
+        deadline: Instant
+    ) async throws(AccessError) -> CompletedObject? {
+        let copy = CopyObject(
+            bucket: target.bucket, source: source, version: head.version, key: target.key,
+            attributes: options.attributes, precondition: options.precondition)
+        switch try await self.metadata.submit(copy, deadline: deadline) {
+        case .stored(let version, let modified):
+            self.counters.writes.objectsCopied.add()
+            return CompletedObject(
+                version: version, modified: modified, etag: head.etag, checksums: head.checksums,
+                sizeBytes: head.size)
+        case .sourceChanged: return nil
+        case .quotaExceeded: throw .quotaExceeded
+        case .preconditionFailed: throw .preconditionFailed
+        case .noSuchKey: throw .noSuchKey
+        case .noSuchBucket: throw .noSuchBucket(target.bucket)
+        }
+    }
+}
+
+/// Copies into this store. `origin` is the store of the source, if that is another one.
+extension ObjectStore {
     /// The maximum number of attempts to copy a source that keeps changing.
-    private static let maxCopyAttempts = 8
+    private static var maxCopyAttempts: Int { 8 }
 
     /// Copies an object.
     ///
@@ -51,57 +75,34 @@ extension ObjectAccess {
     ///   is called once per attempt.
     /// - Throws: The errors of `read` for the source, and those of `put` for the target.
     package func copy<Refusal: Error>(
-        _ source: CopySource, to target: ObjectName, _ options: CopyOptions,
+        _ source: CopySource, in origin: (any ObjectStore)? = nil, to target: ObjectName,
+        _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
-    ) async throws(AccessError) -> Result<CopiedObject, Refusal> {
-        try await self.checkAttributes(
-            of: options.attributes, in: target.bucket, deadline: deadline)
-        let paths = try await self.paths(in: target.bucket, deadline: deadline)
+    ) async throws(AccessError) -> Result<CompletedObject, Refusal> {
         guard source.name.bucket == target.bucket else {
             return try await self.copyAcrossBuckets(
-                source, to: target, options, on: loop, deadline: deadline, check: check)
+                source, in: origin ?? self, to: target, options, on: loop, deadline: deadline,
+                check: check)
         }
         for _ in 0..<Self.maxCopyAttempts {
             let head = try await self.head(
-                source.hashed, version: source.version, deadline: deadline)
+                source.hashed, version: source.version, age: .current, deadline: deadline)
             if let refusal = check(head) { return .failure(refusal) }
-            if let paths {
-                let copy = try await paths.copy(
-                    source.name.key, version: head.version, to: target.key, options.attributes,
-                    options.precondition, deadline: deadline)
-                return .success(
-                    CopiedObject(
-                        version: copy.version, modified: copy.modified, etag: copy.etag,
-                        checksums: copy.checksums, sizeBytes: copy.size))
-            }
-            let copy = CopyObject(
-                bucket: target.bucket, source: source.name.key, version: head.version,
-                key: target.key,
-                attributes: options.attributes, precondition: options.precondition)
-            switch try await self.metadata.submit(copy, deadline: deadline) {
-            case .stored(let version, let modified):
-                self.counters.writes.objectsCopied.add()
-                return .success(
-                    CopiedObject(
-                        version: version, modified: modified, etag: head.etag,
-                        checksums: head.checksums, sizeBytes: head.size))
-            case .sourceChanged: continue
-            case .quotaExceeded: throw .quotaExceeded
-            case .preconditionFailed: throw .preconditionFailed
-            case .noSuchKey: throw .noSuchKey
-            case .noSuchBucket: throw .noSuchBucket(target.bucket)
-            }
+            let copy = try await self.copy(
+                head, of: source.name.key, to: target, options, deadline: deadline)
+            if let copy { return .success(copy) }
         }
         throw .unavailable("the source changed during every attempt to copy it")
     }
 
     /// Copies between buckets by streaming the data through this node, within its upload budget.
     private func copyAcrossBuckets<Refusal: Error>(
-        _ source: CopySource, to target: ObjectName, _ options: CopyOptions,
+        _ source: CopySource, in origin: any ObjectStore, to target: ObjectName,
+        _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
-    ) async throws(AccessError) -> Result<CopiedObject, Refusal> {
-        let reader = try await self.read(
-            source.hashed, version: source.version, on: loop, deadline: deadline)
+    ) async throws(AccessError) -> Result<CompletedObject, Refusal> {
+        let reader = try await origin.read(
+            source.hashed, version: source.version, age: .current, on: loop, deadline: deadline)
         if let refusal = check(reader.head) { return .failure(refusal) }
         let body = ObjectBody(reader)
         var put = PutOptions()
@@ -113,7 +114,7 @@ extension ObjectAccess {
             let stored = try await self.put(
                 target.key, in: target.bucket, body, put, on: loop, deadline: deadline)
             return .success(
-                CopiedObject(
+                CompletedObject(
                     version: stored.version, modified: stored.modified,
                     etag: stored.etag, checksums: stored.checksums,
                     sizeBytes: stored.sizeBytes))
@@ -126,11 +127,11 @@ extension ObjectAccess {
     /// - Throws: The errors of `read` for the source, and those of `putPart` for the target.
     package func copyPart<Refusal: Error>(
         _ number: PartNumber, of id: UploadID, of target: ObjectName, from source: CopySource,
-        on loop: any EventLoop, deadline: Instant,
+        in origin: (any ObjectStore)? = nil, on loop: any EventLoop, deadline: Instant,
         choose: (ObjectHead) -> Result<Range<UInt64>, Refusal>
     ) async throws(AccessError) -> Result<StoredPart, Refusal> {
-        let reader = try await self.read(
-            source.hashed, version: source.version, on: loop, deadline: deadline)
+        let reader = try await (origin ?? self).read(
+            source.hashed, version: source.version, age: .current, on: loop, deadline: deadline)
         let range: Range<UInt64>
         switch choose(reader.head) {
         case .success(let chosen): range = chosen
@@ -138,13 +139,12 @@ extension ObjectAccess {
         }
         reader.restrict(to: range)
         let body = ObjectBody(reader)
-        var stated = DeclaredBody()
-        stated.sizeBytes = UInt64(range.count)
+        var options = PutOptions()
+        options.stated.sizeBytes = UInt64(range.count)
         do throws(AccessError) {
             return .success(
                 try await self.putPart(
-                    number, of: id, of: target.key, in: target.bucket, body, stated: stated,
-                    on: loop, deadline: deadline))
+                    number, of: id, of: target, body, options, on: loop, deadline: deadline))
         } catch { throw body.error ?? error }
     }
 }

@@ -1,5 +1,4 @@
 import Catalog
-import Cryptography
 import IORuntime
 import Primitives
 import Telemetry
@@ -17,7 +16,7 @@ package struct PutOptions: Sendable {
 }
 
 /// The version that a put created.
-package struct StoredObject: Equatable, Sendable {
+@Memberwise package struct StoredObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
     package let etag: ObjectETag
@@ -39,17 +38,7 @@ extension ObjectAccess {
         _ options: PutOptions, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> StoredObject {
         try self.bodies.checkSize(options.stated)
-        try await self.checkAttributes(of: options.attributes, in: bucket, deadline: deadline)
         let open = try await self.buckets.open(bucket, deadline: deadline)
-        let paths = try await self.paths(in: open.bucket, deadline: deadline)
-        if let paths, key.utf8.last == UInt8(ascii: "/"), options.stated.sizeBytes == 0 {
-            let folder = try await paths.createFolder(key, deadline: deadline)
-            return StoredObject(
-                version: folder.revision, modified: folder.updated, etag: try Self.emptyETag,
-                sha256: SHA256.hash([UInt8]()), checksums: [], sizeBytes: 0)
-        }
-        // Validate the path before the client sends the body.
-        _ = try paths?.place(for: key)
         let destination = BodyDestination(
             key: key, bucket: open, attributes: options.attributes, chunks: options.statedChunks)
         let body = try await self.bodies.write(
@@ -69,10 +58,6 @@ extension ObjectAccess {
         on loop: any EventLoop
     ) async throws(AccessError) -> StoredVersion {
         let name = bucket.bucket.name
-        // Resolve the subject again: the caller's permissions may have changed during the upload.
-        if let paths = try await self.paths(in: bucket.bucket, deadline: body.commitDeadline) {
-            return try await self.commit(body, options, to: key, paths, in: bucket, on: loop)
-        }
         switch body.content {
         case .row(let row):
             let outcome = try await self.bodies.submit(
@@ -97,43 +82,13 @@ extension ObjectAccess {
     }
 
     /// The MD5 of empty content.
-    static var emptyETag: ObjectETag {
+    package static var emptyETag: ObjectETag {
         get throws(AccessError) {
             guard let tag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e") else {
                 throw .broken("a hexadecimal digest is not a valid ETag")
             }
             return tag
         }
-    }
-
-    /// Commits a body as a file in a drive.
-    private func commit(
-        _ body: WrittenBody, _ options: PutOptions, to key: ObjectKey, _ paths: DrivePaths,
-        in bucket: OpenBucket, on loop: any EventLoop
-    ) async throws(AccessError) -> StoredVersion {
-        let file = NewFile(body, attributes: options.attributes)
-        let path = try paths.place(for: key)
-        let place: LocatedItem
-        switch body.content {
-        case .row(let row):
-            let outcome = try await self.bodies.submit(
-                referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
-            ) { content in
-                paths.put(file, .object(content), to: path, options.precondition)
-            }
-            if outcome == .bucketReplaced { throw self.buckets.bucketReplaced(bucket) }
-            place = try paths.place(storedBy: outcome)
-        case .upload(let upload):
-            let command = paths.put(
-                file, .upload(upload.name.id, revision: upload.revision, upload.parts), to: path,
-                options.precondition)
-            place = try await self.bodies.submit(
-                command, referencing: upload, on: loop, deadline: body.commitDeadline
-            ) { (outcome) throws(AccessError) in try paths.place(storedBy: outcome) }
-        }
-        self.newFiles.add(place.item, in: bucket.bucket.name)
-        let head = try await paths.head(of: place, named: key, deadline: body.commitDeadline)
-        return (head.version, head.modified)
     }
 
     private func version(

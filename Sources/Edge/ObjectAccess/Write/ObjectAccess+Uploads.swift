@@ -37,15 +37,6 @@ package struct UploadContents: Equatable, Sendable {
     package var precondition: ObjectPrecondition = .none
 }
 
-/// The object that completing an upload created.
-package struct CompletedObject: Equatable, Sendable {
-    package let version: VersionID
-    package let modified: Timestamp
-    package let etag: ObjectETag
-    package let checksums: [ObjectChecksum]
-    package let sizeBytes: UInt64
-}
-
 /// Multipart uploads. Every call that takes a key checks that the upload belongs to it.
 extension ObjectAccess {
     /// The maximum number of attempts to complete an upload while parts keep arriving.
@@ -53,12 +44,11 @@ extension ObjectAccess {
 
     /// Opens a multipart upload. Its parts may be sent in any order, concurrently, to any edge.
     ///
-    /// - Throws: `.noSuchBucket`, or `.encodedContent` for encoded content in a drive.
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func openUpload(
         of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
         checksum: UploadChecksum? = nil, deadline: Instant
     ) async throws(AccessError) -> UploadID {
-        try await self.checkAttributes(of: attributes, in: bucket, deadline: deadline)
         let known = try await self.buckets.open(bucket, deadline: deadline)
         let open = OpenUpload(
             bucket: bucket, key: key, sealedFor: known.bucket.version, attributes: attributes,
@@ -89,21 +79,29 @@ extension ObjectAccess {
     ///
     /// - Parameters:
     ///   - chunks: See `PutOptions.statedChunks`.
+    ///   - freeBytes: The free quota, if it is known. A body that can't fit is cut off.
     ///   - didRead: Receives the body's SHA-256 once the source is used up, before the commit.
     /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
         _ source: any BodySource, stated: DeclaredBody, chunks: [DeclaredChunk] = [],
-        on loop: any EventLoop, deadline: Instant, didRead: ([UInt8]?) -> Void = { _ in }
+        freeBytes: UInt64? = nil, on loop: any EventLoop, deadline: Instant,
+        didRead: ([UInt8]?) -> Void = { _ in }
     ) async throws(AccessError) -> StoredPart {
         try self.bodies.checkSize(stated)
         // Check before reading the body, so that the client is refused immediately.
-        guard case .open = try await self.upload(id, of: key, in: bucket, deadline: deadline) else {
+        guard
+            case .open(_, let progress) = try await self.upload(
+                id, of: key, in: bucket, deadline: deadline)
+        else {
             throw .noSuchUpload
         }
+        // The part may replace one that the upload holds.
+        let quotaBytes = min(freeBytes ?? .max, .max - progress.heldBytes) + progress.heldBytes
+        guard stated.sizeBytes ?? 0 <= quotaBytes else { throw .quotaExceeded }
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let destination = BodyDestination(
-            key: key, bucket: open, allowsInline: false, chunks: chunks)
+            key: key, bucket: open, allowsInline: false, chunks: chunks, quotaBytes: quotaBytes)
         let body = try await self.bodies.write(
             source, stated, for: destination, on: loop, deadline: deadline)
         didRead(body.sha256)
@@ -131,6 +129,15 @@ extension ObjectAccess {
         return StoredPart(
             number: number, modified: modified, etag: body.etag,
             sha256: body.sha256, checksums: body.checksums, sizeBytes: body.sizeBytes)
+    }
+
+    package func putPart(
+        _ number: PartNumber, of id: UploadID, of object: ObjectName, _ source: any BodySource,
+        _ options: PutOptions, on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> StoredPart {
+        try await self.putPart(
+            number, of: id, of: object.key, in: object.bucket, source, stated: options.stated,
+            chunks: options.statedChunks, on: loop, deadline: deadline)
     }
 
     /// Returns the time at which a part was stored, or throws the error for its refusal.
@@ -178,15 +185,17 @@ extension ObjectAccess {
     /// Makes an upload the current version of its object, writing a constant number of rows however
     /// many parts it has. Repeating the call returns the same result.
     ///
-    /// - Parameter choose: Returns the parts to keep, or a refusal. It is called again if another
-    ///   part arrives before the commit.
+    /// - Parameters:
+    ///   - store: Commits the upload, if the bucket is not a plain one.
+    ///   - choose: Returns the parts to keep, or a refusal. It is called again if another part
+    ///     arrives before the commit.
     /// - Throws: `.noSuchUpload` or `.quotaExceeded`; `.preconditionFailed` or `.noSuchKey` if the
     ///   precondition fails.
     package func completeUpload<Refusal: Error>(
-        _ id: UploadID, of key: ObjectKey, in bucket: BucketName, on loop: any EventLoop,
-        deadline: Instant, choose: (UploadContents) -> Result<UploadCompletion, Refusal>
+        _ id: UploadID, of key: ObjectKey, in bucket: BucketName,
+        through store: (any ObjectStore)? = nil, on loop: any EventLoop, deadline: Instant,
+        choose: (UploadContents) -> Result<UploadCompletion, Refusal>
     ) async throws(AccessError) -> Result<CompletedObject, Refusal> {
-        let open = try await self.buckets.open(bucket, deadline: deadline)
         for _ in 0..<Self.maxCompleteAttempts {
             let upload: Upload
             switch try await self.upload(id, of: key, in: bucket, deadline: deadline) {
@@ -201,61 +210,26 @@ extension ObjectAccess {
             case .failure(let refusal): return .failure(refusal)
             }
             let complete = try CompleteUpload(contents, completion, in: bucket)
-            if let paths = try await self.paths(in: open.bucket, deadline: deadline) {
-                return .success(
-                    try await self.complete(
-                        complete, of: contents, to: key, paths, on: loop, deadline: deadline))
-            }
-            let outcome = try await self.metadata.submit(complete, deadline: deadline)
-            switch outcome {
-            case .uploadChanged, .uploadAlreadyCompleted: continue
-            case .stored, .noSuchBucket, .noSuchUpload, .preconditionFailed, .noSuchKey,
-                .quotaExceeded:
-                break
-            }
-            let stored = try self.version(storedBy: outcome, in: bucket)
+            let object = try await (store ?? self).commit(
+                complete, of: contents, on: loop, deadline: deadline)
+            guard let object else { continue }
             self.counters.writes.uploadsCompleted.add()
-            return .success(
-                CompletedObject(
-                    version: stored.version, modified: stored.modified,
-                    etag: completion.etag, checksums: completion.checksums,
-                    sizeBytes: complete.parts.sizeBytes))
+            return .success(object)
         }
         throw .unavailable("parts arrived during every attempt to complete the upload")
     }
 
-    /// Completes an upload as a file in a drive.
-    private func complete(
-        _ complete: CompleteUpload, of contents: UploadContents, to key: ObjectKey,
-        _ paths: DrivePaths, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> CompletedObject {
-        var checksums = complete.checksums
-        if !checksums.contains(where: { $0.algorithm == .crc32 }) {
-            let parts = contents.parts.filter { !complete.leftOut.contains($0.number) }
-            if let sum = ObjectChecksum.crc32(ofParts: parts) { checksums.append(sum) }
-        }
-        let reader = try await self.read(
-            complete.parts, of: complete.upload, on: loop, deadline: deadline)
-        var details = FileDetails()
-        details.contentHash = try await FileBlocks(reader).contentHash()
-        // Hashing a large file takes its own time.
-        let deadline = max(deadline, self.callDeadline)
-        let file = NewFile(
-            size: complete.parts.sizeBytes, etag: complete.etag, checksums: checksums,
-            attributes: contents.upload.attributes, details: details)
-        let content = FileContent.upload(
-            complete.upload.id, revision: complete.revision, complete.parts,
-            leftOut: complete.leftOut)
-        let put = paths.put(
-            file, content, to: try paths.place(for: key), complete.precondition)
-        let place = try paths.place(
-            storedBy: try await self.metadata.submit(put, deadline: deadline))
-        self.newFiles.add(place.item, in: complete.upload.bucket)
-        let head = try await paths.head(of: place, named: key, deadline: deadline)
-        self.counters.writes.uploadsCompleted.add()
+    package func commit(
+        _ complete: CompleteUpload, of contents: UploadContents, on loop: any EventLoop,
+        deadline: Instant
+    ) async throws(AccessError) -> CompletedObject? {
+        let outcome = try await self.metadata.submit(complete, deadline: deadline)
+        if case .uploadChanged = outcome { return nil }
+        if case .uploadAlreadyCompleted = outcome { return nil }
+        let stored = try self.version(storedBy: outcome, in: complete.upload.bucket)
         return CompletedObject(
-            version: head.version, modified: head.modified, etag: head.etag,
-            checksums: head.checksums, sizeBytes: head.size)
+            version: stored.version, modified: stored.modified, etag: complete.etag,
+            checksums: complete.checksums, sizeBytes: complete.parts.sizeBytes)
     }
 
     /// Returns all parts at one revision, or `nil` if a part arrived while they were listed.

@@ -81,8 +81,9 @@ extension S3Request {
     /// Throws unless the object exists in the requested version.
     func requireObject(_ object: ObjectName) async throws {
         let version = try self.query.version()
-        _ = try await self.access.head(
-            HashedObject(object.key, in: object.bucket), version: version, deadline: self.deadline)
+        _ = try await self.store(of: object.bucket).head(
+            HashedObject(object.key, in: object.bucket), version: version, age: .current,
+            deadline: self.deadline)
     }
 }
 

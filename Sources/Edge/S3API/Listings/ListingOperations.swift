@@ -11,7 +11,7 @@ enum ListingOperations {
         let list = ListObjects(
             bucket: bucket, prefix: listing.prefix, delimiter: listing.delimiter,
             start: listing.start, limit: max(1, listing.maxKeys))
-        var page = try await request.access.list(list, deadline: request.deadline)
+        var page = try await request.store(of: list.bucket).list(list, deadline: request.deadline)
         // With `max-keys=0`, the query only checks that the bucket exists.
         if listing.maxKeys == 0 { page = ObjectPage() }
         await request.respond(listing.document(of: page, in: bucket, owner: request.owner))

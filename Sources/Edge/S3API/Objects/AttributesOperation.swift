@@ -48,8 +48,8 @@ package enum AttributesOperation {
         let names = try ObjectAttributeName.read(request.headers)
         let version = try request.query.version()
         // Open a reader, because the head alone doesn't list the parts.
-        let reader = try await request.access.read(
-            HashedObject(object.key, in: object.bucket), version: version,
+        let reader = try await request.store(of: object.bucket).read(
+            HashedObject(object.key, in: object.bucket), version: version, age: .current,
             on: request.exchange.loop, deadline: request.deadline)
         let plan = try ReadPlan(.head, request.headers, reader.head)
         if case .preconditionFailed = plan { throw S3Refusal(.preconditionFailed) }

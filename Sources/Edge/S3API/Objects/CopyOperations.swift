@@ -15,8 +15,9 @@ package enum CopyOperations {
         let copy = try CopyRequest(request.headers, to: target)
         try await self.authorizeSource(copy.source, request)
         let outcome = try await refusingDeleteMarker {
-            try await request.access.copy(
-                copy.source, to: target, copy.options, on: request.exchange.loop,
+            try await request.store(of: target.bucket).copy(
+                copy.source, in: request.store(of: copy.source.name.bucket), to: target,
+                copy.options, on: request.exchange.loop,
                 deadline: request.deadline, check: copy.refusal(of:))
         }
         let copied = try outcome.get()
@@ -34,8 +35,9 @@ package enum CopyOperations {
         let copy = try PartCopyRequest(request.headers)
         try await self.authorizeSource(copy.source, request)
         let outcome = try await refusingDeleteMarker {
-            try await request.access.copyPart(
-                number, of: upload, of: target, from: copy.source, on: request.exchange.loop,
+            try await request.store(of: target.bucket).copyPart(
+                number, of: upload, of: target, from: copy.source,
+                in: request.store(of: copy.source.name.bucket), on: request.exchange.loop,
                 deadline: request.deadline, choose: copy.range(of:))
         }
         let part = try outcome.get()
@@ -48,7 +50,7 @@ package enum CopyOperations {
         await request.respond(xml)
     }
 
-    package static func document(of copied: CopiedObject) -> XMLWriter {
+    package static func document(of copied: CompletedObject) -> XMLWriter {
         var xml = XMLWriter()
         xml.element("CopyObjectResult", namespace: XMLWriter.s3Namespace) {
             $0.element("LastModified", ISOTime.text(copied.modified))

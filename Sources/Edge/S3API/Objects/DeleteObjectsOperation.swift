@@ -25,7 +25,7 @@ enum DeleteObjectsOperation {
     private static func delete(
         _ items: [DeleteDocument.Item], in bucket: BucketName, _ request: S3Request
     ) async -> [ItemDeletion] {
-        let (access, deadline) = (request.access, request.deadline)
+        let (stores, deadline) = (request.stores, request.deadline)
         var outcomes = [ItemDeletion](repeating: .deleted(marker: nil), count: items.count)
         await withTaskGroup(of: (Int, ItemDeletion).self) { group in
             for (position, item) in items.enumerated() {
@@ -33,7 +33,7 @@ enum DeleteObjectsOperation {
                     outcomes[done] = outcome
                 }
                 group.addTask {
-                    let result = await self.delete(item, in: bucket, of: access, by: deadline)
+                    let result = await self.delete(item, in: bucket, of: stores, by: deadline)
                     return (position, result)
                 }
             }
@@ -43,7 +43,7 @@ enum DeleteObjectsOperation {
     }
 
     private static func delete(
-        _ item: DeleteDocument.Item, in bucket: BucketName, of access: ObjectAccess,
+        _ item: DeleteDocument.Item, in bucket: BucketName, of stores: ObjectStores,
         by deadline: Instant
     ) async -> ItemDeletion {
         guard let key = item.object else { return .refused(S3Refusal(.keyTooLong)) }
@@ -55,11 +55,11 @@ enum DeleteObjectsOperation {
                 guard item.precondition == .none else {
                     return .refused(ObjectOperations.versionWithCondition)
                 }
-                let wasMarker = try await access.delete(
+                let wasMarker = try await stores.plain.delete(
                     version, of: key, in: bucket, deadline: deadline)
                 return .deleted(marker: wasMarker ? version : nil)
             }
-            let deletion = try await access.delete(
+            let deletion = try await stores.store(of: bucket, deadline: deadline).delete(
                 key, in: bucket, precondition: item.precondition, deadline: deadline)
             guard case .hidden(let marker) = deletion else { return .deleted(marker: nil) }
             return .deleted(marker: VersionName(of: marker))

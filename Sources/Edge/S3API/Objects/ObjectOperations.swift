@@ -19,7 +19,7 @@ package enum ObjectOperations {
             request.headers.text("x-amz-checksum-mode")?.uppercased() == "ENABLED"
         do {
             try await response.serve(
-                HashedObject(object.key, in: object.bucket), of: request.access,
+                HashedObject(object.key, in: object.bucket), of: request.store(of: object.bucket),
                 to: request.exchange)
         } catch {
             throw await self.addDeleteMarker(of: object, to: Refusal(of: error), request)
@@ -64,7 +64,7 @@ package enum ObjectOperations {
         let body = request.body(put.form)
         let stored: StoredObject
         do throws(AccessError) {
-            stored = try await request.access.put(
+            stored = try await request.store(of: object.bucket).put(
                 object.key, in: object.bucket, body, put.options, on: request.exchange.loop,
                 deadline: request.deadline)
         } catch {
@@ -101,7 +101,7 @@ package enum ObjectOperations {
             headers.add(version)
             if wasMarker { headers.addChecked("x-amz-delete-marker", "true") }
         } else {
-            let deletion = try await request.access.delete(
+            let deletion = try await request.store(of: object.bucket).delete(
                 object.key, in: object.bucket, precondition: precondition,
                 deadline: request.deadline)
             if case .hidden(let marker) = deletion { headers.add(deleteMarker: marker) }

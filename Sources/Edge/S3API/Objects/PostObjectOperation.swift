@@ -1,4 +1,5 @@
 import Catalog
+import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
@@ -26,7 +27,7 @@ package enum PostObjectOperation {
     }
 
     static func post(
-        _ exchange: APIExchange, _ access: ObjectAccess, _ authority: Authority,
+        _ exchange: APIExchange, _ drives: DriveAccess, _ authority: Authority,
         _ authenticator: RequestAuthenticator
     ) async throws {
         let call = try S3Call(
@@ -57,9 +58,10 @@ package enum PostObjectOperation {
 
         let put = try PutRequest(form.putHead(), payload: .unsigned)
         let body = S3RequestBody(file, put.form, chain: nil)
+        let stores = ObjectStores(drives, for: signer, exchange)
         let stored: StoredObject
         do throws(AccessError) {
-            stored = try await ObjectAccess(access, for: signer, exchange).put(
+            stored = try await stores.store(of: bucket, deadline: exchange.deadline).put(
                 key, in: bucket, body, put.options, on: exchange.loop, deadline: exchange.deadline)
         } catch { throw file.refusal ?? body.refusal ?? put.refusal(of: error) }
         await self.respond(

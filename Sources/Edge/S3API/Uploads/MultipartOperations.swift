@@ -14,7 +14,7 @@ enum MultipartOperations {
         let put = try PutRequest(
             request.exchange.head, payload: request.requester.payload, mayLackLength: true)
         let checksum = try UploadChecksum.read(request.headers)
-        let upload = try await request.access.openUpload(
+        let upload = try await request.store(of: object.bucket).openUpload(
             of: object.key, in: object.bucket, attributes: put.options.attributes,
             checksum: checksum, deadline: request.deadline)
         var headers = request.exchange.makeHeaders()
@@ -39,12 +39,9 @@ enum MultipartOperations {
         let body = request.body(put.form)
         let stored: StoredPart
         do throws(AccessError) {
-            try await request.access.checkAttributes(
-                of: put.options.attributes, in: object.bucket, deadline: request.deadline)
-            stored = try await request.access.putPart(
-                number, of: upload, of: object.key, in: object.bucket, body,
-                stated: put.options.stated, chunks: put.options.statedChunks,
-                on: request.exchange.loop, deadline: request.deadline)
+            stored = try await request.store(of: object.bucket).putPart(
+                number, of: upload, of: object, body, put.options, on: request.exchange.loop,
+                deadline: request.deadline)
         } catch {
             throw body.refusal ?? put.refusal(of: error)
         }
@@ -82,8 +79,8 @@ enum MultipartOperations {
             limitBytes: CompleteDocument.limitBytes, statesChecksum: false)
         let document = try CompleteDocument(body)
         let outcome = try await request.access.completeUpload(
-            upload, of: object.key, in: object.bucket, on: request.exchange.loop,
-            deadline: request.deadline
+            upload, of: object.key, in: object.bucket, through: request.store(of: object.bucket),
+            on: request.exchange.loop, deadline: request.deadline
         ) { (contents) -> Result<UploadCompletion, any Error> in
             Result {
                 try stated.check(contents.upload.checksum)

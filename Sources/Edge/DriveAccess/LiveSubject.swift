@@ -1,5 +1,6 @@
 import Catalog
 import IORuntime
+import ObjectAccess
 import Primitives
 import Synchronization
 
@@ -21,6 +22,18 @@ package final class LiveSubject: Sendable {
         self.environment = objects.environment
         self.metadata = objects.metadata
         self.state = Mutex(State(subject: subject, read: objects.environment.now))
+    }
+
+    package convenience init(_ subject: Subject, _ drives: DriveAccess) {
+        self.init(subject, drives.objects)
+    }
+
+    /// Like `latest`, but throws `DriveRefusal.forbidden` if the user has lost access.
+    package func current(deadline: Instant) async throws -> Subject {
+        do { return try await self.latest(deadline: deadline) } catch {
+            if error == .forbidden { throw DriveRefusal.forbidden }
+            throw error
+        }
     }
 
     /// Returns the subject with its current teams.

@@ -17,7 +17,7 @@ extension FileDetails {
         return (time.map { [$0] } ?? []) + (self.isExecutable ? [isExecutable] : [])
     }
 
-    fileprivate mutating func read(_ headers: [ObjectHeader]) {
+    mutating func read(_ headers: [ObjectHeader]) {
         for header in headers {
             switch header.name {
             case Self.time:
@@ -35,34 +35,6 @@ extension ObjectAttributes {
     /// Returns whether a `Content-Encoding` value names an encoding other than `identity`.
     package static func isEncoding(_ value: String) -> Bool {
         !value.isEmpty && value.lowercased() != "identity"
-    }
-}
-
-extension ObjectAccess {
-    /// Refuses, before any body is sent, what a drive doesn't accept: a long media type, or a
-    /// content coding, whose bytes sync clients and archives would mistake for the file.
-    ///
-    /// - Throws: `.encodedContent` or `.unusablePath`, only if the bucket is a drive.
-    package func checkAttributes(
-        of attributes: ObjectAttributes?, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) {
-        let coding = attributes?.headers.first { $0.name == "content-encoding" }
-        let isEncoded = coding.map { ObjectAttributes.isEncoding($0.value) } ?? false
-        guard isEncoded || attributes?.fitsDrive == false,
-            try await self.buckets.cachedBucket(bucket, deadline: deadline).isDrive
-        else { return }
-        throw isEncoded ? .encodedContent : .unusablePath(DriveRefusal.mediaTypeTooLong.description)
-    }
-}
-
-extension NewFile {
-    /// A copy of the file with its details updated from its user metadata.
-    var withStatedDetails: NewFile {
-        var details = self.details
-        details.read(self.attributes.metadata)
-        return NewFile(
-            size: self.size, etag: self.etag, sha256: self.sha256,
-            checksums: self.checksums, attributes: self.attributes, details: details)
     }
 }
 

@@ -5,7 +5,7 @@ import Synchronization
 
 /// The files that were uploaded through this edge, and await their thumbnails. It is only a hint: a
 /// file that is dropped gets its thumbnails when they are first requested.
-package final class NewFiles: Sendable {
+final class NewFiles: Sendable {
     private static let maxFiles = 10_000
     private static let maxWait: Duration = .seconds(3_600)
 
@@ -18,12 +18,12 @@ package final class NewFiles: Sendable {
     private let state = Mutex(State())
 
     /// Adds a stored file, unless it can't have thumbnails or the queue is full.
-    package func add(_ item: Item, in drive: BucketName) {
+    func add(_ item: Item, in drive: BucketName) {
         if item.mayHaveThumbnail { self.add(DriveItem(item.number, in: drive)) }
     }
 
     /// Adds a file of a batch, unless it can't have thumbnails or the queue is full.
-    package func add(_ stored: PutFiles.Stored, _ file: NewFile, in drive: BucketName) {
+    func add(_ stored: PutFiles.Stored, _ file: NewFile, in drive: BucketName) {
         guard Item.thumbnailTypes.contains(stored.name.mediaType(with: file.attributes)) else {
             return
         }
@@ -42,7 +42,7 @@ package final class NewFiles: Sendable {
     ///
     /// It alternates between the oldest and the newest file, since the first screen of a folder
     /// shows one end of an upload, and that of a timeline the other.
-    package func next(on loop: any EventLoop) async -> DriveItem? {
+    func next(on loop: any EventLoop) async -> DriveItem? {
         while !Task.isCancelled {
             let waiter = OneShot<Void>()
             let file = self.state.withLock { state -> DriveItem? in

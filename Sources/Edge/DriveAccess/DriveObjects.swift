@@ -1,0 +1,360 @@
+import Catalog
+import Cryptography
+import IORuntime
+import ObjectAccess
+import Primitives
+import Telemetry
+
+/// Presents the files of drives as objects whose keys are their paths, on behalf of one user.
+///
+/// It only translates keys and errors. `DriveAccess` does the work, as for every other API.
+package struct DriveObjects: ObjectStore {
+    private let drives: DriveAccess
+    private let caller: LiveSubject
+
+    /// The maximum number of attempts to delete a file that keeps changing.
+    private static let maxDeleteAttempts = 8
+
+    package init(_ drives: DriveAccess, for subject: Subject) {
+        self.drives = drives
+        self.caller = LiveSubject(subject, drives)
+    }
+
+    private var objects: ObjectAccess { self.drives.objects }
+
+    /// Runs an operation with the caller's current teams, and translates the drive's refusal.
+    private func withDrive<Value>(
+        _ name: BucketName, _ deadline: Instant, _ operation: (DriveHandle) async throws -> Value
+    ) async throws(AccessError) -> Value {
+        let subject = try await self.caller.latest(deadline: deadline)
+        do {
+            return try await operation(self.drives.drive(name, for: subject, deadline: deadline))
+        } catch {
+            if let refusal = error as? DriveRefusal { throw AccessError(refusal, in: name) }
+            throw error as? AccessError ?? .broken("\(error)")
+        }
+    }
+
+    // MARK: Reading
+
+    package func head(
+        _ object: HashedObject, version: VersionName?, age: ReadAge, deadline: Instant
+    ) async throws(AccessError) -> ObjectHead {
+        guard version == nil else { throw .noSuchVersion }
+        return try await self.withDrive(object.name.bucket, deadline) { drive in
+            try await self.head(of: drive.find(key: object.name.key), in: drive)
+        }
+    }
+
+    package func read(
+        _ object: HashedObject, version: VersionName?, age: ReadAge, on loop: any EventLoop,
+        deadline: Instant
+    ) async throws(AccessError) -> ObjectReader {
+        guard version == nil else { throw .noSuchVersion }
+        return try await self.withDrive(object.name.bucket, deadline) { drive in
+            let key = object.name.key
+            let found = try await drive.find(key: key, withBytes: !key.isFolder)
+            let head = try await self.head(of: found, in: drive)
+            guard !key.isFolder else {
+                return ObjectReader(
+                    head: head, content: .inline([]), blocks: self.objects.blocks, loop: loop)
+            }
+            self.drives.reads.note(found.item, in: drive.name, by: drive.subject, on: loop)
+            return try await self.objects.read(
+                FoundObject(head, found.object?.manifest), in: drive.name, on: loop,
+                deadline: deadline)
+        }
+    }
+
+    /// Returns a file's head, or for a folder the zero-length marker that S3 clients expect.
+    private func head(of found: FoundItem, in drive: DriveHandle) async throws -> ObjectHead {
+        if let file = found.item.file {
+            return (found.object?.head ?? file.head).with(file.details).named(found.item.name)
+        }
+        let bucket = try await self.objects.buckets.cachedBucket(
+            drive.name, deadline: drive.deadline())
+        return ObjectHead(
+            version: found.item.revision, manifest: ManifestID(rawValue: 0), isInline: true,
+            sealedFor: bucket.version, size: 0, modified: found.item.updated,
+            etag: try ObjectAccess.emptyETag, sha256: nil, checksums: [],
+            attributes: ObjectAttributes())
+    }
+
+    package func list(_ list: ListObjects, deadline: Instant) async throws(AccessError)
+        -> ObjectPage
+    {
+        let query = PathsQuery(list, for: try await self.caller.latest(deadline: deadline))
+        guard let page = try await self.objects.metadata.query(query, deadline: deadline).found
+        else { throw .noSuchBucket(list.bucket) }
+        return page
+    }
+
+    // MARK: Writing
+
+    /// Stores a file and creates its parent folders. An empty body at a key that ends with a slash
+    /// creates a folder.
+    package func put(
+        _ key: ObjectKey, in bucket: BucketName, _ source: any BodySource, _ options: PutOptions,
+        on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> StoredObject {
+        try Self.check(options.attributes)
+        return try await self.withDrive(bucket, deadline) { drive in
+            if key.isFolder, options.stated.sizeBytes == 0 {
+                let folder = try await drive.createFolder(key.path(), createsParents: true)
+                try await self.matchSpelling(folder, as: key, in: drive)
+                return StoredObject(
+                    version: folder.item.revision, modified: folder.item.updated,
+                    etag: try ObjectAccess.emptyETag, sha256: SHA256.hash([UInt8]()),
+                    checksums: [], sizeBytes: 0)
+            }
+            var upload = DriveAccess.Upload(
+                to: try key.newFilePath(), in: bucket, by: drive.subject)
+            upload.stated = options.stated
+            upload.statedChunks = options.statedChunks
+            upload.attributes = options.attributes
+            upload.details.read(options.attributes.metadata)
+            upload.missingFolders = .implicit
+            upload.precondition = options.precondition.onItem
+            let place = try await self.drives.store(source, upload, on: loop, deadline: deadline)
+            let file = try await self.object(stored: place, as: key, in: drive)
+            self.objects.counters.writes.objectsPut.add()
+            self.objects.counters.writes.bytesPut.add(file.sizeBytes)
+            return StoredObject(
+                version: file.version, modified: file.modified, etag: file.etag,
+                sha256: place.item.file?.head.sha256 ?? [], checksums: file.checksums,
+                sizeBytes: file.sizeBytes)
+        }
+    }
+
+    package func copy(
+        _ head: ObjectHead, of source: ObjectKey, to target: ObjectName, _ options: CopyOptions,
+        deadline: Instant
+    ) async throws(AccessError) -> CompletedObject? {
+        if let attributes = options.attributes { try Self.check(attributes) }
+        return try await self.withDrive(target.bucket, deadline) { drive in
+            let copy = CopyFile(
+                try source.path(), version: head.version, to: try target.key.newFilePath(),
+                in: drive.name, by: drive.subject, missingFolders: .implicit,
+                attributes: options.attributes, precondition: options.precondition.onItem)
+            return try await self.object(stored: drive.change(copy), as: target.key, in: drive)
+        }
+    }
+
+    /// Deletes a file or an empty folder, and any implicit parent folders that become empty.
+    ///
+    /// The key must match the path byte for byte. A client that changes only the case of a name
+    /// deletes the old key next, and that must not delete the file.
+    package func delete(
+        _ key: ObjectKey, in bucket: BucketName, precondition: ObjectPrecondition, deadline: Instant
+    ) async throws(AccessError) -> Deletion {
+        try await self.withDrive(bucket, deadline) { drive in
+            for _ in 0..<Self.maxDeleteAttempts {
+                do {
+                    let place = try await drive.find(key: key).place
+                    guard place.isSpelled(as: try key.path()) else { return .gone }
+                    let delete = DeleteItem(
+                        ItemPath(from: place.item.number), in: bucket, by: drive.subject,
+                        prunesImplicitParents: true, expected: key.isFolder ? .emptyFolder : .file,
+                        precondition: precondition == .none
+                            ? .revision(place.item.revision) : .content(precondition))
+                    _ = try await drive.change(delete)
+                    return .gone
+                } catch DriveRefusal.noSuchItem {
+                    return .gone
+                } catch DriveRefusal.changed where precondition == .none { continue }
+            }
+            throw AccessError.unavailable("the file changed during every attempt to delete it")
+        }
+    }
+
+    /// Refuses, before any body is sent, what a drive doesn't accept: a long media type, or a
+    /// content coding, whose bytes sync clients and archives would mistake for the file.
+    private static func check(_ attributes: ObjectAttributes) throws(AccessError) {
+        let coding = attributes.headers.first { $0.name == "content-encoding" }
+        if let coding, ObjectAttributes.isEncoding(coding.value) { throw .encodedContent }
+        if !attributes.fitsDrive { throw .unusablePath(DriveRefusal.mediaTypeTooLong.description) }
+    }
+
+    // MARK: Multipart uploads
+
+    package func openUpload(
+        of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
+        checksum: UploadChecksum?, deadline: Instant
+    ) async throws(AccessError) -> UploadID {
+        try Self.check(attributes)
+        return try await self.objects.openUpload(
+            of: key, in: bucket, attributes: attributes, checksum: checksum, deadline: deadline)
+    }
+
+    package func putPart(
+        _ number: PartNumber, of id: UploadID, of object: ObjectName, _ source: any BodySource,
+        _ options: PutOptions, on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> StoredPart {
+        try Self.check(options.attributes)
+        return try await self.withDrive(object.bucket, deadline) { drive in
+            let free = try await self.drives.freeBytes(in: drive.name, deadline: deadline)
+            return try await self.objects.putPart(
+                number, of: id, of: object.key, in: drive.name, source, stated: options.stated,
+                chunks: options.statedChunks, freeBytes: free, on: loop, deadline: deadline)
+        }
+    }
+
+    package func commit(
+        _ complete: CompleteUpload, of contents: UploadContents, on loop: any EventLoop,
+        deadline: Instant
+    ) async throws(AccessError) -> CompletedObject? {
+        var checksums = complete.checksums
+        if !checksums.contains(where: { $0.algorithm == .crc32 }) {
+            let parts = contents.parts.filter { !complete.leftOut.contains($0.number) }
+            if let sum = ObjectChecksum.crc32(ofParts: parts) { checksums.append(sum) }
+        }
+        let reader = try await self.objects.read(
+            complete.parts, of: complete.upload, on: loop, deadline: deadline)
+        var details = FileDetails()
+        details.read(contents.upload.attributes.metadata)
+        details.contentHash = try await FileBlocks(reader).contentHash()
+        // Hashing a large file takes its own time.
+        let deadline = max(deadline, self.objects.callDeadline)
+        let file = NewFile(
+            size: complete.parts.sizeBytes, etag: complete.etag, checksums: checksums,
+            attributes: contents.upload.attributes, details: details)
+        let content = FileContent.upload(
+            complete.upload.id, revision: complete.revision, complete.parts,
+            leftOut: complete.leftOut)
+        return try await self.withDrive(complete.upload.bucket, deadline) { drive in
+            let put = PutFile(
+                file, content, to: try complete.key.newFilePath(), in: drive.name,
+                by: drive.subject,
+                missingFolders: .implicit, precondition: complete.precondition.onItem)
+            let place = try await self.drives.commit(put, in: drive.name, deadline: deadline)
+            return try await self.object(stored: place, as: complete.key, in: drive)
+        }
+    }
+
+    // MARK: Spelling
+
+    /// Describes a stored file, after making its path match the spelling of `key`.
+    private func object(
+        stored place: LocatedItem, as key: ObjectKey, in drive: DriveHandle
+    ) async throws -> CompletedObject {
+        guard let head = place.item.file?.head else { throw DriveRefusal.wrongKind }
+        try await self.matchSpelling(place, as: key, in: drive)
+        return CompletedObject(
+            version: head.version, modified: head.modified, etag: head.etag,
+            checksums: head.checksums, sizeBytes: head.size)
+    }
+
+    /// Renames a file and its folders to match the spelling of `key`.
+    ///
+    /// Names that differ only in case or Unicode normalization are equal in a drive, but distinct
+    /// in S3. The last writer's spelling wins, so that the client finds its key in the next
+    /// listing.
+    private func matchSpelling(
+        _ place: LocatedItem, as key: ObjectKey, in drive: DriveHandle
+    ) async throws {
+        let path = try key.path()
+        guard !place.isSpelled(as: path) else { return }
+        // Receiving the body took its own time.
+        let drive = self.drives.drive(
+            drive.name, for: drive.subject, deadline: self.objects.callDeadline)
+        var folder = ItemNumber.root
+        do {
+            for (item, name) in zip(place.steps, path.names) {
+                if item.name.utf8 != name.utf8 {
+                    try await drive.move(
+                        ItemPath(from: item.number), to: ItemPath(from: folder, [name]))
+                }
+                folder = item.number
+            }
+        } catch DriveRefusal.noSuchItem {
+            // The write succeeded, and someone has deleted the item since.
+        }
+    }
+}
+
+extension DriveHandle {
+    /// Looks up the file or the empty folder that has a key.
+    fileprivate func find(key: ObjectKey, withBytes: Bool = false) async throws -> FoundItem {
+        let path = try key.path()
+        let found = try await self.find(path, withBytes: withBytes)
+        // The spelling must match. A client that finds a file under a second key takes it for
+        // another file, and deletes the first.
+        guard found.place.isPresent, found.item.hasKey(ofFolder: key.isFolder),
+            key.isFolder || found.place.isSpelled(as: path)
+        else { throw DriveRefusal.noSuchItem }
+        return found
+    }
+}
+
+extension ObjectKey {
+    fileprivate var isFolder: Bool { self.utf8.last == UInt8(ascii: "/") }
+
+    fileprivate func path() throws -> ItemPath {
+        guard let path = ItemPath(key: self) else { throw DriveRefusal.noSuchItem }
+        return path
+    }
+
+    fileprivate func newFilePath() throws(AccessError) -> ItemPath {
+        guard !self.isFolder, let path = ItemPath(key: self) else {
+            throw .unusablePath(
+                "path components must not be empty, . or .., contain control characters, "
+                    + "or be longer than 255 bytes")
+        }
+        return path
+    }
+}
+
+extension ObjectPrecondition {
+    fileprivate var onItem: ItemPrecondition { self == .none ? .none : .content(self) }
+}
+
+extension AccessError {
+    fileprivate init(_ refusal: DriveRefusal, in drive: BucketName) {
+        self =
+            switch refusal {
+            case .noSuchDrive: .noSuchBucket(drive)
+            case .noSuchItem, .folderGone: .noSuchKey
+            case .forbidden: .forbidden
+            case .changed: .preconditionFailed
+            case .locked: .locked
+            case .noSuchUpload: .noSuchUpload
+            case .quotaExceeded, .trashFull: .quotaExceeded
+            case .wrongKind, .nameTaken, .tooDeep, .mediaTypeTooLong:
+                .unusablePath(refusal.description)
+            case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
+                .outsideHistory, .tooManyChanges, .rewindInProgress,
+                .contentMismatch, .fenced:
+                .broken("unexpected refusal from the drive: \(refusal)")
+            }
+    }
+}
+
+extension LocatedItem {
+    /// The ancestors and the item itself, from the top down, without the root.
+    fileprivate var steps: [(number: ItemNumber, name: ItemName)] {
+        self.folders.map { ($0.number, $0.name) } + [(self.item.number, self.item.name)]
+    }
+
+    /// Returns whether the item's path ends with these names, byte for byte.
+    ///
+    /// A client may know a file by a name whose case has changed since. If it deletes the old name,
+    /// it has the file under the new one, so the file must not be deleted.
+    package func isSpelled(as path: ItemPath) -> Bool {
+        self.steps.suffix(path.names.count).map(\.name.utf8) == path.names.map(\.utf8)
+    }
+
+    /// Like `isSpelled(as:)`, but treats canonically equivalent names as equal (Unicode Standard
+    /// Annex #15).
+    package func isNamed(as path: ItemPath) -> Bool {
+        self.steps.suffix(path.names.count).map(\.name.description) == path.names.map(\.description)
+    }
+}
+
+extension Item {
+    /// Returns whether the item has an S3 key with (`isFolder`) or without a trailing slash.
+    /// Non-empty folders have no key.
+    fileprivate func hasKey(ofFolder isFolder: Bool) -> Bool {
+        guard let sums = self.sums else { return !isFolder }
+        return isFolder && sums.files == 0 && sums.folders == 0
+    }
+}

@@ -1,0 +1,29 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPTransport
+import ObjectAccess
+import Primitives
+
+/// The plain buckets and the drives, as one request's sender reaches them.
+struct ObjectStores {
+    let plain: ObjectAccess
+    /// It is `nil` for a sender who cannot have permissions in drives.
+    private let drives: DriveObjects?
+
+    init(_ shared: DriveAccess, for principal: Principal, _ exchange: APIExchange) {
+        let drives = DriveAccess(shared, lease: exchange.lease)
+        self.plain = drives.objects
+        self.drives = principal.subject(at: exchange.auditAddress(exchange.clientAddress))
+            .map { DriveObjects(drives, for: $0) }
+    }
+
+    /// Returns the store that resolves a bucket's keys.
+    func store(of name: BucketName, deadline: Instant) async throws(AccessError) -> any ObjectStore
+    {
+        let bucket = try await self.plain.buckets.cachedBucket(name, deadline: deadline)
+        guard bucket.isDrive else { return self.plain }
+        guard let drives = self.drives else { throw .forbidden }
+        return drives
+    }
+}
