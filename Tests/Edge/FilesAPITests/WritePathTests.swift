@@ -1,0 +1,165 @@
+import Formats
+import HTTPSyntax
+import SimulatedAPI
+import Testing
+
+/// The same cases through every API and upload method.
+@Suite struct WritePathTests {
+    private enum Method: CaseIterable {
+        case put, resumable, webDAV, nextcloud, nextcloudChunks, s3, s3Multipart
+        case textbookForm, textbookChunks, textbookParts
+
+        /// The methods that can name another drive than the user's own.
+        static let shared: [Method] = [.put, .resumable, .webDAV, .s3, .s3Multipart]
+    }
+
+    /// Too large to be stored inline.
+    private static let content = [UInt8].large(20_000)
+
+    /// Uploads `content` under the method's name, and returns the last response.
+    private static func upload(
+        by method: Method, to drive: String, as user: APIClient
+    ) async throws -> APIResponse {
+        let (name, path) = ("\(method)", "\(drive)/\(method)")
+        let size = JSONValue.integer(self.content.count)
+        func put(_ target: String) async throws -> APIResponse {
+            try await user.request("PUT \(target)", body: self.content)
+        }
+        switch method {
+        case .put: return try await put("content/\(path)")
+        case .webDAV: return try await put("/dav/\(path)")
+        case .nextcloud: return try await put("/remote.php/dav/files/\(path)")
+        case .nextcloudChunks: return try await self.uploadChunks(to: name, as: user)
+        case .s3: return try await put("/\(path)")
+        case .resumable:
+            let begun = try await user.request("POST uploads", ["path": .text(path), "size": size])
+            guard begun.status.isSuccess else { return begun }
+            return try await put("uploads/\(begun.string("id"))/chunks/1")
+        case .s3Multipart:
+            let begun = try await user.expect(200, "POST /\(path)?uploads")
+            let id = try #require(try XMLElement.read(begun.body).first("UploadId")?.text)
+            let part = try await put("/\(path)?uploadId=\(id)&partNumber=1")
+            guard part.status.isSuccess else { return part }
+            let list =
+                "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"
+                + part.requiredHeader("etag") + "</ETag></Part></CompleteMultipartUpload>"
+            return try await user.request("POST /\(path)?uploadId=\(id)", text: list)
+        case .textbookForm:
+            let form = Form.body(files: [(name, self.content)])
+            return try await user.request("POST /files", body: form, headers: Form.headers)
+        case .textbookChunks:
+            let begun = try await user.request(
+                "POST /files/upload", ["metadata": ["name": .text(name), "size": size]])
+            guard begun.status.isSuccess else { return begun }
+            return try await put("uploads/\(begun.string("upload_id"))/chunks/1")
+        case .textbookParts:
+            let file: JSONValue = ["fileName": .text(name)]
+            let begun = try await user.expect(200, "POST /api/initiate-upload", file).json.with(
+                file)
+            let part = try await put("/api/parts/\(begun.string("uploadId"))/1?fileName=\(name)")
+            guard part.status.isSuccess else { return part }
+            let parts: JSONValue = ["parts": [["PartNumber": 1, "ETag": .text(self.content.md5)]]]
+            return try await user.request("POST /api/complete-upload", begun.with(parts))
+        }
+    }
+
+    private static func uploadChunks(to path: String, as user: APIClient) async throws
+        -> APIResponse
+    {
+        let folder = "/remote.php/dav/uploads/\(user.name)/u"
+        let headers = ["Destination": "/remote.php/dav/files/\(user.name)/\(path)"]
+        try await user.expect(201, "MKCOL \(folder)", headers: headers)
+        let chunk = try await user.request("PUT \(folder)/1", body: self.content)
+        guard chunk.status.isSuccess else { return chunk }
+        return try await user.request("MOVE \(folder)/.file", headers: headers)
+    }
+
+    private static func expectStored(by methods: [Method], in drive: String, as user: APIClient)
+        async throws
+    {
+        for method in methods {
+            let response = try await self.upload(by: method, to: drive, as: user)
+            expectTrue(response.status.isSuccess, "\(method): \(response.text)")
+            let stored = try await user.get("content/\(drive)/\(method)")
+            expectTrue(stored.body == self.content, "\(method)")
+            try await user.get("files?path=\(drive)/\(method)")
+                .has(["content_hash": .text(self.content.contentHash)])
+        }
+    }
+
+    @Test func `every method stores a file with its hash, and logs it`() throws {
+        try APIClient.run { _, ben in
+            try await Self.expectStored(by: Method.allCases, in: "ben", as: ben)
+            let log = try await ben.auditLog("ben")
+            expectEqual(Method.allCases.filter { !log.contains("created ben \($0)") }, [])
+        }
+    }
+
+    @Test func `every method gets 507 from a full drive`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
+            for method in Method.allCases {
+                let response = try await Self.upload(by: method, to: "ben", as: ben)
+                expectEqual(response.status, .insufficientStorage, "\(method)")
+            }
+            try await ben.get("me").has(["drive": ["file_bytes": 0, "upload_bytes": 0]])
+        }
+    }
+
+    @Test func `an editor's own quota doesn't limit uploads to another drive`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
+            try await ada.createTeam((ben, "editor"))
+            try await ben.wait(.seconds(2))
+            try await Self.expectStored(by: Method.shared, in: "crew", as: ben)
+        }
+    }
+
+    @Test func `a body that exceeds the quota is refused before it ends`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
+            let inbox = try await ben.expect(201, "POST folders", ["path": "ben/in"]).string("id")
+            let link = try await ben.link(inbox, ["role": "uploader"]).string("path")
+            let (long, chunked) = ("Content-Length: \(64 << 20)", "Transfer-Encoding: chunked")
+            let chunk = Array("100000\r\n".utf8) + Self.content
+            let form = Array(Form.body(files: [("a", Self.content)]).dropLast(100))
+            let table: [(APIClient, String, [String], [UInt8])] = [
+                (ben, "PUT content/ben/a", [long], []),
+                (ben, "PUT /ben/a", [long, "Expect: 100-continue"], []),
+                (ben, "PUT content/ben/a", [chunked], chunk),
+                (ben, "PUT /dav/ben/a", [chunked], chunk),
+                (ben, "POST /files", [long, Form.contentType], form),
+                (ben.anonymous, "POST \(link)", [long, Form.contentType], form),
+            ]
+            for (client, line, headers, start) in table {
+                let request = try await OpenRequest(client, line, headers: headers, body: start)
+                expectEqual(try await request.read().status, 507, "\(line) \(headers)")
+                try await request.close()
+            }
+        }
+    }
+
+    @Test func `a body without a length can replace a file in a full drive`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 30_000])
+            try await Self.expectStored(by: [.textbookForm, .textbookForm], in: "ben", as: ben)
+        }
+    }
+
+    @Test func `chunks whose hashes the drive knows are not asked for`() throws {
+        try APIClient.run { _, ben in
+            let content = [UInt8].large([UInt8].blockBytes + 1)
+            try await ben.expect(201, "PUT content/ben/a", body: content)
+            let chunks: [JSONValue] = content.chunks().map {
+                ["id": .text($0.sha256), "size": .integer($0.count), "status": "uploaded"]
+            }
+            let plan: JSONValue = [
+                "name": "b", "size": .integer(content.count), "chunks": .array(chunks),
+            ]
+            let begun = try await ben.expect(201, "POST /files/presigned-url", plan)
+            expectEqual(begun.rows("chunks", "status"), ["uploaded", "uploaded"])
+            try await ben.expect(200, "PATCH /files/\(begun.string("file_id"))/chunks", plan)
+                .has(["name": "b", "status": "uploaded"])
+        }
+    }
+}
