@@ -115,6 +115,22 @@ import Testing
         }
     }
 
+    @Test func `chunks for a shared folder count against its drive`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
+            let id = try await ada.expect(201, "POST folders", ["path": "ada/plans"]).string("id")
+            try await ada.grant("editor", on: id, to: "ben")
+            try await ben.accept(id)
+            let stored = try await Self.uploadChunks(to: "plans%20(ada)/a", as: ben)
+            expectEqual(stored.status, .created)
+            expectTrue(try await ada.get("content/ada/plans/a").body == Self.content)
+
+            try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": 30_000])
+            let refused = try await Self.uploadChunks(to: "plans%20(ada)/b", as: ben)
+            expectEqual(refused.status, .insufficientStorage)
+        }
+    }
+
     @Test func `a body that exceeds the quota is refused before it ends`() throws {
         try APIClient.run { ada, ben in
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])

@@ -35,7 +35,7 @@ extension ChunkedUploads {
                 throw DAVProblem(.contentTooLarge, "The file is too large")
             }
         }
-        guard target.drive == self.drive else {
+        guard target.drive == folder.drive else {
             return try await self.copy(table, of: folder, to: target, if: precondition, sums)
         }
         if let sha1 = sums.sha1 { try await self.check(table, of: folder, against: sha1) }
@@ -46,12 +46,13 @@ extension ChunkedUploads {
             contentHash: hash, at: target)
         let put = PutFile(
             file, .upload(folder.id, revision: revision, table, leftOut: leftOut),
-            to: target.path, in: self.drive, by: self.request.subject,
+            to: target.path, in: folder.drive, by: self.request.subject,
             precondition: precondition)
         let place = try await self.request.drives.commit(
-            put, in: self.drive, deadline: self.request.deadline)
+            put, in: folder.drive, deadline: self.request.deadline)
+        await self.removePointer(of: folder)
         await FileMethods.respond(
-            place, in: self.drive, isNew: target.place == nil, self.request)
+            place, in: folder.drive, isNew: target.place == nil, self.request)
     }
 
     /// Verifies the SHA-1 by reading the chunks back, since no edge has seen the whole file.
@@ -70,7 +71,7 @@ extension ChunkedUploads {
 
     private func reader(of parts: PartTable, in folder: Folder) async throws -> ObjectReader {
         try await self.request.drives.objects.read(
-            parts, of: UploadName(bucket: self.drive, id: folder.id),
+            parts, of: UploadName(bucket: folder.drive, id: folder.id),
             on: self.request.exchange.loop, deadline: self.request.deadline)
     }
 

@@ -12,20 +12,29 @@ import WebDAV
 ///
 /// A client creates a folder, puts chunks into it, and moves `.file` to the destination. Each
 /// folder is a multipart upload in the user's drive, and each chunk is a part.
+///
+/// Chunks must count against the quota of their destination. If `MKCOL` names one in another drive,
+/// the parts go to a second upload there. The first then only points to it, because later requests
+/// need not repeat the destination.
 struct ChunkedUploads {
     private static let prefix = ".dav-uploads/"
     /// The virtual file that represents the concatenated chunks.
     private static let wholeFile = ".file"
 
-    /// An upload folder. Its key ends with the unit of its plan.
+    /// An upload folder. Its key ends with the unit of its plan, and that of a pointer continues
+    /// with `/DRIVE/ITEM/UPLOAD`.
     struct Folder {
+        /// The upload that has the parts.
+        let drive: BucketName
         let key: ObjectKey
         let id: UploadID
         let plan: ChunkPlan
+        /// For parts in another drive: the pointer, and the item that the user may edit.
+        var pointer: (key: ObjectKey, id: UploadID, item: ItemNumber)?
     }
 
     let request: DAVRequest
-    let drive: BucketName
+    private let drive: BucketName
     /// The percent-encoded path of the collection.
     private let base: String
 
@@ -64,11 +73,43 @@ struct ChunkedUploads {
         let page = try await self.request.drives.objects.listUploads(
             ListUploads(bucket: self.drive, prefix: prefix, limit: 1),
             deadline: self.request.deadline)
-        return page.entries.first.map { upload in
-            let unit = String(decoding: upload.key.utf8.dropFirst(prefix.count), as: UTF8.self)
-            return Folder(
-                key: upload.key, id: upload.id, plan: ChunkPlan(unit: UInt64(unit) ?? 0))
+        guard let upload = page.entries.first else { return nil }
+        let fields = upload.key.utf8.dropFirst(prefix.count).split(separator: UInt8(ascii: "/"))
+            .map { String(decoding: $0, as: UTF8.self) }
+        let plan = ChunkPlan(unit: fields.first.flatMap { UInt64($0) } ?? 0)
+        guard fields.count == 4, let drive = BucketName(fields[1]),
+            let item = UInt64(fields[2]).map({ ItemNumber(rawValue: $0) }),
+            let id = UInt128(fields[3], radix: 16)
+        else { return Folder(drive: self.drive, key: upload.key, id: upload.id, plan: plan) }
+        let folder = Folder(
+            drive: drive, key: try self.guestKey(item), id: UploadID(rawValue: id), plan: plan,
+            pointer: (upload.key, upload.id, item))
+        // A pointer can be forged through S3, so the key must prove whose upload this is.
+        let query = UploadQuery(UploadName(bucket: drive, id: folder.id))
+        let state = try await self.request.drives.objects.metadata.query(
+            query, deadline: self.request.deadline)
+        if case .found(.open(let open, _)) = state, open.key == folder.key { return folder }
+        await self.removePointer(of: folder)
+        return nil
+    }
+
+    /// Returns the key of the user's uploads to an item in another drive.
+    private func guestKey(_ item: ItemNumber) throws -> ObjectKey {
+        try Self.key(".dav-guest-uploads/\(self.request.subject.user)/\(item.rawValue)")
+    }
+
+    private static func key(_ text: String) throws -> ObjectKey {
+        guard let key = ObjectKey(text) else {
+            throw DAVProblem.malformed("The name of the upload is too long")
         }
+        return key
+    }
+
+    /// If this fails, the next lookup of the folder tries again, or the pointer expires.
+    func removePointer(of folder: Folder) async {
+        guard let pointer = folder.pointer else { return }
+        try? await self.request.drives.objects.abortUpload(
+            pointer.id, of: pointer.key, in: self.drive, deadline: self.request.deadline)
     }
 
     private func find(_ name: String) async throws -> Folder {
@@ -91,12 +132,20 @@ struct ChunkedUploads {
         guard try await self.known(name) == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
         let plan = ChunkPlan(
             for: self.statedSize ?? self.assumedSize)
-        guard let key = ObjectKey("\(Self.prefix)\(name)/\(plan.unit)") else {
-            throw DAVProblem.malformed("The name of the upload is too long")
+        func open(_ key: ObjectKey, in drive: BucketName) async throws -> UploadID {
+            try await self.request.drives.objects.openUpload(
+                of: key, in: drive, attributes: ObjectAttributes(), deadline: self.request.deadline)
         }
-        _ = try await self.request.drives.objects.openUpload(
-            of: key, in: self.drive, attributes: ObjectAttributes(),
-            deadline: self.request.deadline)
+        var key = "\(Self.prefix)\(name)/\(plan.unit)"
+        // `Destination` is only a hint here. `MOVE` reports what is wrong with it.
+        if let target = try? await self.request.target(CopyMoveMethods.destination(self.request)),
+            target.drive != self.drive, let place = target.place ?? target.folder,
+            place.role >= .editor
+        {
+            let id = try await open(self.guestKey(place.item.number), in: target.drive)
+            key += "/\(target.drive)/\(place.item.number.rawValue)/\(id)"
+        }
+        _ = try await open(Self.key(key), in: self.drive)
         await self.request.respond(.created)
     }
 
@@ -123,7 +172,8 @@ struct ChunkedUploads {
 
     func abort(_ folder: Folder) async throws {
         try await self.request.drives.objects.abortUpload(
-            folder.id, of: folder.key, in: self.drive, deadline: self.request.deadline)
+            folder.id, of: folder.key, in: folder.drive, deadline: self.request.deadline)
+        await self.removePointer(of: folder)
     }
 
     // MARK: Chunks
@@ -153,11 +203,18 @@ struct ChunkedUploads {
                 "Name each chunk by its number, offset or range. Chunks must have at least "
                     + "\(folder.plan.unit) bytes, and the file at most 10,000 times that")
         }
+        if let pointer = folder.pointer {
+            let path = ItemPath(from: pointer.item)
+            let refusal = try await self.request.drive(folder.drive).refusalOfUpload(to: path)
+            if let refusal { throw refusal }
+            self.request.drives.requireWritePermission(
+                at: path, in: folder.drive, for: self.request.subject)
+        }
         var options = PutOptions()
         options.stated = stated
         do {
             return try await DriveObjects(self.request.drives, for: self.request.subject).putPart(
-                number, of: folder.id, of: ObjectName(bucket: self.drive, key: folder.key), body,
+                number, of: folder.id, of: ObjectName(bucket: folder.drive, key: folder.key), body,
                 options,
                 on: self.request.exchange.loop, deadline: self.request.deadline)
         } catch { throw body.problem ?? error }
@@ -167,7 +224,7 @@ struct ChunkedUploads {
         var parts: [ListedPart] = []
         while true {
             let page = try await self.request.drives.objects.listParts(
-                of: folder.id, in: self.drive, after: parts.last?.number,
+                of: folder.id, in: folder.drive, after: parts.last?.number,
                 deadline: self.request.deadline)
             parts += page.parts
             if !page.parts.hasMore { return (parts, page.revision) }
