@@ -188,7 +188,7 @@ package struct FileUploads: Sendable {
             } catch {
                 guard error as? DriveRefusal == .changed else { throw error }
                 // If no chunk was replaced, then the target file has changed.
-                let revision = try await self.revision(name, deadline)
+                let revision = try await self.parts(of: name, deadline: deadline)?.revision
                 guard revision != complete.revision else { throw error }
             }
         }
@@ -223,17 +223,6 @@ package struct FileUploads: Sendable {
 
     // MARK: Combining parts
 
-    private func revision(_ name: UploadName, _ deadline: Instant) async throws -> UInt64? {
-        do throws(AccessError) {
-            return try await self.drives.objects.listParts(
-                of: name.id, in: name.bucket, limit: 1, deadline: deadline
-            ).revision
-        } catch {
-            if case .noSuchUpload = error { return nil }
-            throw error
-        }
-    }
-
     /// Returns the SHA-256 of each stored chunk by number, or `nil` if the upload is no longer
     /// open.
     package func hashes(of name: UploadName, deadline: Instant) async throws -> [Int: [UInt8]]? {
@@ -264,20 +253,11 @@ package struct FileUploads: Sendable {
     private func parts(
         of name: UploadName, deadline: Instant
     ) async throws -> (parts: [ListedPart], revision: UInt64)? {
-        var parts: [ListedPart] = []
-        var revision = UInt64.max
-        do throws(AccessError) {
-            while true {
-                let page = try await self.drives.objects.listParts(
-                    of: name.id, in: name.bucket, after: parts.last?.number, deadline: deadline)
-                parts += page.parts
-                revision = min(revision, page.revision)
-                if !page.parts.hasMore { return (parts, revision) }
-            }
-        } catch {
-            if case .noSuchUpload = error { return nil }
-            throw error
-        }
+        do {
+            let all = try await self.drives.objects.allParts(
+                of: name.id, in: name.bucket, deadline: deadline)
+            return (all.parts, all.revision)
+        } catch AccessError.noSuchUpload { return nil }
     }
 
     /// Returns the command that completes an upload with the parts that it has now.
@@ -288,24 +268,16 @@ package struct FileUploads: Sendable {
         // If another edge has already completed the upload, the group returns the file anyway.
         let (parts, revision) = try await self.parts(of: name, deadline: deadline) ?? ([], 0)
         var table = PartTable()
-        var tags = MD5Digest()
         for part in parts {
             guard table.append(part.number, sizeBytes: part.size) else {
                 throw AccessError.broken("the chunks of \(name) are out of order")
             }
-            tags.update(Hex.decode(part.etag.text) ?? [])
         }
-        let tag = "\(Hex.encode(tags.finish()))-\(parts.count)"
-        guard let etag = ObjectETag(tag) else {
-            throw AccessError.broken("\(tag) is not a valid ETag")
-        }
-        let blocks: FileBlocks
-        let contentHash: [UInt8]?
-        blocks = FileBlocks(
+        let blocks = FileBlocks(
             try await self.drives.objects.read(table, of: name, on: loop, deadline: deadline))
-        contentHash = try await blocks.contentHash()
+        let contentHash = try await blocks.contentHash()
         var complete = CompleteFileUpload(
-            name.id, table, revision: revision, etag: etag, contentHash: contentHash,
+            name.id, table, revision: revision, etag: .combining(parts), contentHash: contentHash,
             checksums: ObjectChecksum.crc32(ofParts: parts).map { [$0] } ?? [], to: path,
             in: name.bucket, by: subject)
         if !parts.isEmpty, upload.base?.item == upload.item {

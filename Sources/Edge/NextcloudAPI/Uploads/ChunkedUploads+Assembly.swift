@@ -1,5 +1,4 @@
 import Catalog
-import Cryptography
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -101,8 +100,6 @@ extension ChunkedUploads {
         of parts: [ListedPart], _ table: PartTable, sha1: [UInt8]?, contentHash: [UInt8]?,
         at target: DAVTarget
     ) throws -> NewFile {
-        var digest = MD5Digest()
-        for part in parts { digest.update(Hex.decode(part.etag.text) ?? []) }
         var details = FileDetails()
         details.contentHash = contentHash
         details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
@@ -111,17 +108,9 @@ extension ChunkedUploads {
             sha1.map { ObjectChecksum(algorithm: .sha1, value: $0) },
         ]
         return NewFile(
-            size: table.sizeBytes,
-            etag: try self.etag("\(Hex.encode(digest.finish()))-\(parts.count)"),
+            size: table.sizeBytes, etag: .combining(parts),
             checksums: checksums.compactMap(\.self),
             attributes: FileMethods.upload(to: target, self.request).attributes,
             details: details)
-    }
-
-    private func etag(_ text: String) throws -> ObjectETag {
-        guard let etag = ObjectETag(text) else {
-            throw DAVProblem(Refusal(.internalError, cause: "\(text) is not a valid ETag"))
-        }
-        return etag
     }
 }

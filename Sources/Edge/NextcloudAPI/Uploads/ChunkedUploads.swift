@@ -221,14 +221,9 @@ struct ChunkedUploads {
     }
 
     func parts(of folder: Folder) async throws -> (parts: [ListedPart], revision: UInt64) {
-        var parts: [ListedPart] = []
-        while true {
-            let page = try await self.request.drives.objects.listParts(
-                of: folder.id, in: folder.drive, after: parts.last?.number,
-                deadline: self.request.deadline)
-            parts += page.parts
-            if !page.parts.hasMore { return (parts, page.revision) }
-        }
+        let all = try await self.request.drives.objects.allParts(
+            of: folder.id, in: folder.drive, deadline: self.request.deadline)
+        return (all.parts, all.revision)
     }
 }
 

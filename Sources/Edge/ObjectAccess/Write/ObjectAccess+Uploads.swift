@@ -1,4 +1,5 @@
 import Catalog
+import Cryptography
 import IORuntime
 import Primitives
 import Telemetry
@@ -202,8 +203,9 @@ extension ObjectAccess {
             case .open(let opened, _): upload = opened
             case .completed(let completed): return .success(CompletedObject(completed))
             }
-            guard let contents = try await self.contents(of: upload, in: bucket, deadline: deadline)
-            else { continue }
+            let all = try await self.allParts(of: id, in: bucket, deadline: deadline)
+            if all.hasChanged { continue }
+            let contents = UploadContents(upload: upload, revision: all.revision, parts: all.parts)
             let completion: UploadCompletion
             switch choose(contents) {
             case .success(let chosen): completion = chosen
@@ -232,20 +234,19 @@ extension ObjectAccess {
             checksums: complete.checksums, sizeBytes: complete.parts.sizeBytes)
     }
 
-    /// Returns all parts at one revision, or `nil` if a part arrived while they were listed.
-    private func contents(
-        of upload: Upload, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> UploadContents? {
-        var page = try await self.listParts(of: upload.id, in: bucket, deadline: deadline)
+    /// Returns all parts, the revision before they were listed, and whether one arrived meanwhile.
+    package func allParts(
+        of id: UploadID, in bucket: BucketName, deadline: Instant
+    ) async throws(AccessError) -> (parts: [ListedPart], revision: UInt64, hasChanged: Bool) {
+        var page = try await self.listParts(of: id, in: bucket, deadline: deadline)
         var parts = page.parts.items
         let revision = page.revision
         while page.parts.hasMore {
             page = try await self.listParts(
-                of: upload.id, in: bucket, after: parts.last?.number, deadline: deadline)
-            guard page.revision == revision else { return nil }
+                of: id, in: bucket, after: parts.last?.number, deadline: deadline)
             parts += page.parts
         }
-        return UploadContents(upload: upload, revision: revision, parts: parts)
+        return (parts, revision, page.revision != revision)
     }
 
     /// Aborts an upload and deletes its parts.
@@ -263,6 +264,17 @@ extension ObjectAccess {
         case .noSuchUpload: throw .noSuchUpload
         case .uploadActive: throw .broken("an unconditional abort was refused for an active upload")
         }
+    }
+}
+
+extension ObjectETag {
+    /// Returns S3's ETag for these parts: the MD5 of their MD5s, and their count.
+    package static func combining(_ parts: [ListedPart]) -> ObjectETag {
+        let digest = MD5.hash(parts.flatMap { Hex.decode($0.etag.text) ?? [] })
+        guard let etag = ObjectETag("\(Hex.encode(digest))-\(parts.count)") else {
+            brokenInvariant("a digest and a count make a valid ETag")
+        }
+        return etag
     }
 }
 
