@@ -96,7 +96,7 @@ import Wire
         #expect(try !allows(MarkChunksForDeletion(holder: other, chunks: [])))
         #expect(try !allows(ConfirmCopies(node: other, asOf: .zero, chunks: [])))
         #expect(try !allows(SetNodeAddress("a:1", of: other)))
-        let chunk = try ChunkKey(decoding: Array(repeating: 0, count: 18))
+        let chunk = try ChunkKey(decoding: [2] + Array(repeating: 0, count: 18))
         let foreign = ReportBadCopy(chunk: chunk, node: other)
         #expect(try allows(ReportBadCopy(chunk: chunk, node: Self.node)))
         #expect(try !allows(foreign))

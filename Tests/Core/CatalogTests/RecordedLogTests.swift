@@ -6,8 +6,8 @@ import Testing
 import Wire
 
 /// `Recordings/log.txt` holds the logs of three groups, with every command in them. Each line is an
-/// entry: the group, a `CommandEntry`, and the digest of everything that the group had written
-/// after it.
+/// entry: the group, the leader's time, a command, and the digest of everything that the group had
+/// written after it.
 ///
 /// A change of any digest means that a command has a new effect. If that is intended, record the
 /// log again with `REWRITE=1 ops/test CatalogTests RecordedLog`.
@@ -15,23 +15,17 @@ import Wire
     private static let file = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "Recordings/log.txt")
 
-    /// Commands, and the leader's time when it evaluated them.
-    @Wire struct CommandEntry: WireMessage {
-        let timestamp: Timestamp
-        @Limit(CatalogLimits.commandsPerEntry) let commands: [CatalogCommand]
-    }
-
     private struct Entry {
         let group: GroupID
-        let payload: [UInt8]
-        let digest: String
+        let time: Timestamp
+        let command: [UInt8]
 
         init(_ line: Substring) throws {
             let fields = line.split(separator: " ", omittingEmptySubsequences: false)
-            try #require(fields.count == 3)
+            try #require(fields.count == 4)
             self.group = GroupID(try #require(UInt32(fields[0])))
-            self.payload = try #require(Hex.decode(String(fields[1])))
-            self.digest = String(fields[2])
+            self.time = Timestamp(milliseconds: try #require(Int64(fields[1])))
+            self.command = try #require(Hex.decode(String(fields[2])))
         }
     }
 
@@ -47,15 +41,15 @@ import Wire
             let entry = try Entry(line)
             let group = groups[entry.group] ?? CatalogGroup(entry.group)
             groups[entry.group] = group
-            let read = try? CommandEntry(decoding: entry.payload)
+            let read = try? CatalogCommand(decoding: entry.command)
             // Drop entries in an outdated format; samples of their commands are appended instead.
-            if isRewritten, !entry.payload.isEmpty, read?.encoded != entry.payload { continue }
-            let applied = try Self.apply(entry.payload, to: group)
+            if isRewritten, read?.encoded != entry.command { continue }
+            let command = try #require(read, "line \(number + 1)")
+            let replayed = try Self.apply(command, at: entry.time, to: group, entry.group)
             // Stop at the first mismatch, since all later digests differ too.
-            try #require(isRewritten || Self.digest(applied) == entry.digest, "line \(number + 1)")
-            rewritten +=
-                "\(entry.group.rawValue) \(Hex.encode(entry.payload)) \(Self.digest(applied))\n"
-            missing.subtract(read?.commands.map { $0.operation.encoded[0] } ?? [])
+            try #require(isRewritten || replayed == line + "\n", "line \(number + 1)")
+            rewritten += replayed
+            missing.remove(command.operation.encoded[0])
         }
         if isRewritten {
             try (rewritten + Self.lines(with: missing, after: groups))
@@ -65,17 +59,15 @@ import Wire
         }
     }
 
-    private static func apply(_ payload: [UInt8], to group: CatalogGroup) throws -> Applied {
-        guard !payload.isEmpty else { return try group.apply(payload: []) }
-        let entry = try CommandEntry(decoding: payload)
+    /// Applies a command, and returns its line of the log.
+    private static func apply(
+        _ command: CatalogCommand, at time: Timestamp, to group: CatalogGroup, _ id: GroupID
+    ) throws -> String {
         let evaluation = try group.catalog.evaluate(
-            [entry.commands], at: group.index.next, clock: ClockReading(steady: entry.timestamp),
+            [[command]], at: group.index.next, clock: ClockReading(steady: time),
             reading: group.store)
-        return try group.apply(payload: evaluation.payload)
-    }
-
-    private static func digest(_ applied: Applied) -> String {
-        String(applied.position.digest, radix: 16)
+        let digest = String(try group.apply(payload: evaluation.payload).position.digest, radix: 16)
+        return "\(id.rawValue) \(time.milliseconds) \(Hex.encode(command.encoded)) \(digest)\n"
     }
 
     /// Returns entries with samples of these commands, for each group.
@@ -88,9 +80,7 @@ import Wire
             for (id, group) in groups.sorted(by: { $0.key < $1.key }) {
                 func record(_ command: CatalogCommand) throws {
                     let time = max(try group.view.clock().time, Timestamp(milliseconds: 1_000_000))
-                    let payload = CommandEntry(timestamp: time, commands: [command]).encoded
-                    let applied = try Self.apply(payload, to: group)
-                    lines += "\(id.rawValue) \(Hex.encode(payload)) \(Self.digest(applied))\n"
+                    lines += try Self.apply(command, at: time, to: group, id)
                 }
                 if try group.view.session(client) == nil {
                     try record(CatalogCommand(OpenSession(client)))

@@ -59,17 +59,10 @@ import Testing
         #expect(try world.group.view.thumbnails(of: store.manifest, in: world.drive) == nil)
     }
 
-    @Test func `the result of an old release is replaced, and the date taken is kept`() throws {
+    @Test func `the date taken is kept without a thumbnail`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let manifest = try world.storeThumbnail(of: path("a")).manifest
-        try world.send(StoreThumbnail(nil, of: manifest, in: world.drive))
-        let rows = world.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: [0x6f]))
-        var old = WriteBatch()
-        old.put(CatalogFamilies.rows, try #require(try rows.next()).key, [1, 0])
-        try world.group.store.write(old, .unlogged)
-        #expect(try world.group.view.thumbnails(of: manifest, in: world.drive) == nil)
-
         let taken = Timestamp(milliseconds: 7_000)
         try world.send(StoreThumbnail(nil, taken: taken, of: manifest, in: world.drive))
         #expect(try world.group.view.thumbnails(of: manifest, in: world.drive)?.taken == taken)

@@ -10,7 +10,7 @@ import Wire
 /// A peer with a valid certificate that sends handwritten, invalid frames.
 @Suite struct HostilePeerTests {
     /// The hello of node 1 to node 2 on the control lane, written from the format's description.
-    static func hello(cluster: ClusterID, version: UInt16 = 4) -> [UInt8] {
+    static func hello(cluster: ClusterID, version: UInt16 = 5) -> [UInt8] {
         var writer = ByteWriter()
         writer.write(version)
         writer.write(UInt8(1))
@@ -83,7 +83,7 @@ import Wire
             Self.hello(cluster: world.cluster) + Self.bytes(Self.request(call: 77)), in: world)
         #expect(answer.frames.map(\.kind) == [.hello, .responseHead])
         #expect(
-            Hex.encode(answer.frames[0].payload.prefix(11)) == "0400" + "01" + "02000000"
+            Hex.encode(answer.frames[0].payload.prefix(11)) == "0500" + "01" + "02000000"
                 + "01000000")
         #expect(answer.frames[1].call == 77)
         #expect(answer.frames[1].isLast)
@@ -92,7 +92,7 @@ import Wire
     }
 
     static let violations: [(String, @Sendable (ClusterID) -> [UInt8])] = [
-        ("an unknown version", { Self.hello(cluster: $0, version: 5) }),
+        ("an unknown version", { Self.hello(cluster: $0, version: 6) }),
         ("no hello", { _ in Self.bytes(Self.request(call: 1)) }),
         ("a second hello", { Self.hello(cluster: $0) + Self.hello(cluster: $0) }),
         (

@@ -96,7 +96,8 @@ enum ChangeOperations {
         let watchers = request.drives.objects.driveWatchers
         // Start watching before the lookup, so that no change is missed in between.
         // The user's own drive reports the revocation of their credentials.
-        let watch = try await watchers.watch([folder.drive, subject.user.drive], deadline: deadline)
+        let watch = try await watchers.watch(
+            [folder.drive, subject.user.drive], deadline: deadline)
         let found: FoundItem
         do {
             found = try await request.find(folder)
