@@ -4,7 +4,7 @@ import Wire
 
 /// Returns the latest changes to an item from the audit log, newest first. Anyone who can read the
 /// item may ask, and sees the changes since they got access.
-@Wire package struct ActivityQuery: Query {
+@Wire package struct ActivityQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 127, mayAnswerFromMemory: false)
 
     package let item: DriveItem
@@ -22,15 +22,11 @@ import Wire
         self.subject = subject.subject
     }
 
-    package var slot: Slot? { self.item.drive.slot }
+    package var drive: BucketName { self.item.drive }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[AuditEntry]> {
-        let drive = view.drive(self.item.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(ItemPath(from: self.item.number))
-        guard let item = found.item, found.isPresent,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
-        else { return .absent }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> [AuditEntry] {
+        let target = try drive.require(ItemPath(from: self.item.number), for: self.subject)
+        let item = target.item
         let cursor = view.scan(
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.audit(of: drive.name)))
         cursor.seek(CatalogKeys.audit(at: item.updated, VersionID(rawValue: .max), in: drive.name))
@@ -41,7 +37,7 @@ import Wire
                 row.value, of: CatalogFamilies.rows, row.key)
             guard entry.time >= min(item.created, item.updated) else { break }
             // After the time, keys have the change number in descending order.
-            let hidden = access.since.map {
+            let hidden = target.access.since.map {
                 CatalogKeys.audit(at: entry.time, $0.change, ordinal: .max, in: drive.name)
             }
             if let hidden, KeyOrder.precedes(hidden, row.key) { continue }
@@ -52,6 +48,6 @@ import Wire
             else { continue }
             entries.append(entry)
         }
-        return .found(entries)
+        return entries
     }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Returns one page of a drive's audit log, newest first. Requires the manager role on the root.
-@Wire package struct AuditQuery: Query {
+@Wire package struct AuditQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 80, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -25,20 +25,12 @@ import Wire
         self.limit = limit
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<AuditPage> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner(), let root = try drive.item(.root) else {
-            return .noSuchBucket
-        }
-        let access = try drive.access(of: self.subject, to: [root], ownedBy: owner)
-        guard let access, access.role >= .manager else { return .absent }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> AuditPage {
+        _ = try drive.require(ItemPath(), for: self.subject, as: .manager)
         let prefix = CatalogKeys.audit(of: self.drive)
-        return .found(
-            try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
-                (row) throws(StoreError) in try row.decoded(as: AuditEntry.self)
-            })
+        return try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
+            (row) throws(StoreError) in try row.decoded(as: AuditEntry.self)
+        }
     }
 }
 

@@ -36,7 +36,7 @@ struct AtomicSave {
     /// - Returns: `nil`, without changing anything, if the move doesn't replace a file.
     func replace(
         _ place: FoundPath, with source: Item, by subject: Subject
-    ) throws(StoreError) -> DriveOutcome? {
+    ) throws -> DriveOutcome? {
         let (tree, entry) = (self.tree, self.tree.entry)
         guard let file = source.file, place.item?.number != source.number,
             place.item != nil || !tree.drive.backups.isEmpty
@@ -45,7 +45,7 @@ struct AtomicSave {
         var target = place
         if let replaced = place.item {
             let kept = replaced.bytes.adding(isTemporary ? 0 : Int64(clamping: source.bytes))
-            guard try tree.allowance.admits(kept) else { return .driveRefused(.trashFull) }
+            guard try tree.allowance.admits(kept) else { throw DriveRefusal.trashFull }
             try tree.allowance.evict(toFit: kept)
         } else {
             guard isTemporary, let original = try self.reclaim(place, for: source, by: subject)
@@ -122,7 +122,7 @@ struct AtomicSave {
                 original.isPresent, original.folder == place.folders.last?.number,
                 original.updated == backup.time, original.updatedBy == subject.user,
                 let file = original.file,
-                try tree.refusal(of: subject, as: .editor, on: place.folders) == nil,
+                try tree.allows(.editor, to: subject, on: place.folders),
                 try tree.allowance.admits(original.bytes),
                 try tree.locks.view.rows(below: place.folders + [original]).isEmpty
             else { continue }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Returns one page of a folder's children, ordered by `ItemName.key`.
-@Wire package struct ChildrenQuery: Query {
+@Wire package struct ChildrenQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 65, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -27,21 +27,15 @@ import Wire
         self.limit = limit
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FolderPage> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(self.folder)
-        guard let folder = found.item,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
-            found.isVisible(with: access)
-        else { return .absent }
-        var page = FolderPage(folder: LocatedItem(folder, in: found.folders, for: access))
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> FolderPage {
+        let target = try drive.require(self.folder, for: self.subject, trash: .visible)
+        let folder = target.item
+        let access = target.access
+        var page = FolderPage(folder: target.located)
         // The caller drops expired locks, since log time stands still in an idle group.
         let locks = try LockView(view, self.drive, drive.row(), at: Timestamp(milliseconds: 0))
-        if found.isPresent { page.locks = try locks.covering(found.items) }
-        guard folder.isFolder, self.limit > 0 else { return .found(page) }
+        if target.path.isPresent { page.locks = try locks.covering(target.path.items) }
+        guard folder.isFolder, self.limit > 0 else { return page }
         let prefix = CatalogKeys.children(of: folder.number, in: self.drive)
         // A role on a child may take a lookup for each team.
         let maxCount = CatalogLimits.rowsPerPage / (self.subject.teams.count + 1)
@@ -63,12 +57,12 @@ import Wire
             page.linked = try drive.items(
                 among: page.children.items, withRows: CatalogKeys.links(in: self.drive))
         }
-        let below = try locks.rows(below: found.items).flatMap(\.locks)
+        let below = try locks.rows(below: target.path.items).flatMap(\.locks)
         if !below.isEmpty {
             let children = Set(page.children.map(\.number))
             page.locks += below.filter { children.contains($0.item) }
         }
-        return .found(page)
+        return page
     }
 }
 

@@ -4,7 +4,7 @@ import Wire
 
 /// Looks up versions of files by number, with their manifests, so that thousands of small files can
 /// be read with a few queries.
-@Wire package struct ContentsQuery: Query {
+@Wire package struct ContentsQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 210, mayAnswerFromMemory: false)
     /// The maximum number of files in one query.
     package static let maxFiles = 256
@@ -32,16 +32,12 @@ import Wire
         self.withManifests = withManifests
     }
 
-    package var slot: Slot? { self.drive.slot }
-
     /// A page ends with the file that brings its manifests to this size.
     private static let pageBytes = 512 << 10
     /// A page also ends once it may have looked up this many grants.
     private static let pageGrantLookups = 20_000
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ContentsPage> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> ContentsPage {
         var page = ContentsPage()
         var (bytes, lookups) = (0, 0)
         var folders: [Item] = []
@@ -53,20 +49,19 @@ import Wire
                     folders = try drive.folders(above: item) ?? []
                 }
                 lookups += (folders.count + 1) * (self.subject.teams.count + 1)
-                content = try self.content(of: item, file.version, in: folders, drive, owner)
+                content = try self.content(of: item, file.version, in: folders, drive)
             }
             bytes += content?.object.manifest?.encoded.count ?? 0
             page.files.append(content)
         }
-        return .found(page)
+        return page
     }
 
     private func content(
-        of item: Item, _ version: VersionID?, in folders: [Item], _ drive: DriveView,
-        _ owner: OwnerID
+        of item: Item, _ version: VersionID?, in folders: [Item], _ drive: DriveView
     ) throws(StoreError) -> FoundContent? {
         guard let folder = folders.last, item.isPresent, folders.allSatisfy(\.isPresent),
-            let access = try drive.access(of: self.subject, to: folders + [item], ownedBy: owner),
+            let access = try drive.access(of: self.subject, to: folders + [item]),
             let file = try drive.file(of: item, version: version, for: self.subject, with: access)
         else { return nil }
         return FoundContent(

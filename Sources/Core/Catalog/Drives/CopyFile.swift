@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Copies a file, or an old version of it, within a drive. The copy shares the source's chunks.
-@Wire package struct CopyFile: DriveCommand {
+@Wire package struct CopyFile: ItemCommand {
     package static let rules = CommandRules(
         tag: 67, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -37,57 +37,38 @@ import Wire
         self.precondition = precondition
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
-        let source = try tree.view.find(self.source)
-        guard let item = source.item, source.isPresent,
-            let access = try tree.access(of: self.subject, to: source.items)
-        else { return .driveRefused(.noSuchItem) }
-        guard !item.isFolder else { return .driveRefused(.wrongKind) }
-        guard
-            let file = try tree.view.file(
-                of: item, version: self.version, for: self.subject, with: access)
-        else {
-            return .driveRefused(.noSuchItem)
-        }
-        let target = try tree.view.find(self.target)
-        if let refusal = try self.refusal(for: target, file.head.size, tree) {
-            return .driveRefused(refusal)
-        }
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let entry = tree.entry
+        let source = try tree.view.require(self.source, for: self.subject)
+        guard !source.item.isFolder else { throw DriveRefusal.wrongKind }
+        let file = try tree.view.requireFile(of: source, version: self.version)
+        let target = try self.destination(in: tree)
+        try tree.requireSpace(for: file.head.size, at: target)
         try entry.manifests.retain(file.head.manifest, in: self.drive)
         let head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
         var details = self.details ?? file.details
         details.contentHash = file.details.contentHash
         // A restored version keeps its author. A copy is credited to the user who copies.
-        details.author = target.item?.number == item.number ? file.details.author : nil
+        details.author = target.item?.number == source.item.number ? file.details.author : nil
         // Editors that save by copying don't supply details.
         return try tree.store(
             StoredFile(head: head, details: details), at: target, self.missingFolders,
             by: self.subject, mayBeAtomicSave: self.details == nil)
     }
 
-    private func refusal(
-        for target: FoundPath, _ size: UInt64, _ tree: DriveTree
-    ) throws(StoreError) -> DriveRefusal? {
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: target.items) {
-            return refusal
-        }
+    private func destination(in tree: DriveTree) throws -> FoundPath {
+        let target = try tree.view.find(self.target)
+        try tree.view.require(.editor, of: self.subject, on: target.items)
         guard self.precondition.holds(for: target.isPresent ? target.item : nil) else {
-            return .changed
+            throw DriveRefusal.changed
         }
         if let present = target.item {
-            if !target.isPresent { return .noSuchItem }
-            if present.isFolder { return .nameTaken }
-        } else if let refusal = target.refusalToCreate(
-            createsParents: self.missingFolders != .refused)
-        {
-            return refusal
+            if !target.isPresent { throw DriveRefusal.noSuchItem }
+            if present.isFolder { throw DriveRefusal.nameTaken }
+        } else {
+            try target.requireCreatable(createsParents: self.missingFolders != .refused)
         }
-        return try tree.refusal(ofSize: size, at: target)
+        return target
     }
 }
 

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates a folder in a drive.
-@Wire package struct CreateFolder: DriveCommand {
+@Wire package struct CreateFolder: ItemCommand {
     package static let rules = CommandRules(
         tag: 65, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -23,25 +23,15 @@ import Wire
         self.createsParents = createsParents
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
-            return .driveRefused(refusal)
-        }
+        try tree.view.require(.editor, of: self.subject, on: found.items)
         if let item = found.item {
-            guard found.isPresent else { return .driveRefused(.noSuchItem) }
-            return self.createsParents && item.isFolder
-                ? try tree.report(item, in: found.folders, for: self.subject, as: nil)
-                : .driveRefused(.nameTaken)
+            guard found.isPresent else { throw DriveRefusal.noSuchItem }
+            guard self.createsParents, item.isFolder else { throw DriveRefusal.nameTaken }
+            return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
-        if let refusal = found.refusalToCreate(createsParents: self.createsParents) {
-            return .driveRefused(refusal)
-        }
+        try found.requireCreatable(createsParents: self.createsParents)
         let folders = try tree.createFolders(
             found.missing, in: found.folders, by: self.subject.user)
         guard let item = folders.last else {

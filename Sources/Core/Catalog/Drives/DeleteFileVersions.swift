@@ -5,7 +5,7 @@ import Wire
 /// Permanently deletes old versions of a file, newest first. Requires the manager role.
 ///
 /// Versions that were replaced before the manager got access to the file are kept.
-@Wire package struct DeleteFileVersions: ScopedCommand {
+@Wire package struct DeleteFileVersions: DriveCommand {
     package static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .edge)
 
     /// The maximum number of rows that one command reads and writes for the versions.
@@ -36,19 +36,15 @@ import Wire
 
     private var isWellFormed: Bool { self.oldest <= self.latest }
 
-    package var slot: Slot? { self.drive.slot }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
-        let found = try tree.view.find(self.path)
-        guard let item = found.item,
-            let access = try tree.access(of: self.subject, to: found.items),
-            found.isVisible(with: access)
-        else { return .driveRefused(.noSuchItem) }
-        guard access.role >= .manager else { return .driveRefused(.forbidden) }
-        guard !item.isFolder else { return .driveRefused(.wrongKind) }
+    package func apply(to tree: DriveTree) throws -> Outcome {
+        let entry = tree.entry
+        let target = try tree.view.require(self.path, for: self.subject, trash: .visible)
+        let item = target.item
+        let access = target.access
+        guard access.role >= .manager else { throw DriveRefusal.forbidden }
+        guard !item.isFolder else { throw DriveRefusal.wrongKind }
         let cursor = tree.view.versions(of: item.number)
         cursor.seek(
             CatalogKeys.fileVersion(self.latest, of: item.number, in: self.drive))

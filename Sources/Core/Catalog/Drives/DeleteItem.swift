@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Moves a file or folder to the trash.
-@Wire package struct DeleteItem: DriveCommand {
+@Wire package struct DeleteItem: ItemCommand {
     package static let rules = CommandRules(tag: 68, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
@@ -28,27 +28,17 @@ import Wire
         self.precondition = precondition
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)
-        guard let item = found.item, found.isPresent else { return .driveRefused(.noSuchItem) }
-        guard item.number != .root else { return .driveRefused(.isRoot) }
-        if let refusal = try tree.refusal(toTake: item, from: found.folders, by: self.subject) {
-            return .driveRefused(refusal)
-        }
+        guard let item = found.item, found.isPresent else { throw DriveRefusal.noSuchItem }
+        try tree.requireRemovable(item, from: found.folders, by: self.subject)
         guard self.expected.holds(for: item), self.precondition.holds(for: item) else {
-            return .driveRefused(.changed)
+            throw DriveRefusal.changed
         }
         var (top, folders) = (item, found.folders)
         while self.prunesImplicitParents, let folder = folders.last, folder.isOnlyFor(top) {
             if try tree.isShared([folder], beyond: []) { break }
-            if try tree.refusal(toTake: folder, from: folders.dropLast(), by: self.subject) != nil {
-                break
-            }
+            guard try tree.allows(.editor, to: self.subject, on: folders.dropLast()) else { break }
             top = folder
             folders.removeLast()
         }
@@ -84,19 +74,18 @@ extension Item {
 }
 
 extension DriveTree {
-    /// Returns why the subject may not remove an item from its folder, or `nil` if they may. A role
-    /// on the item alone allows changing the item, but not its folder.
-    func refusal(
-        toTake item: Item, from folders: [Item], by subject: Subject
-    ) throws(StoreError) -> DriveRefusal? {
-        guard let access = try self.access(of: subject, to: folders) else {
-            return try self.access(of: subject, to: [item]) == nil ? .noSuchItem : .forbidden
+    /// Checks that the subject may remove an item from its folder. A role on the item alone allows
+    /// changing the item, but not its folder.
+    func requireRemovable(_ item: Item, from folders: [Item], by subject: Subject) throws {
+        guard item.number != .root else { throw DriveRefusal.isRoot }
+        guard let access = try self.view.access(of: subject, to: folders) else {
+            try self.view.require(.viewer, of: subject, on: [item])
+            throw DriveRefusal.forbidden
         }
-        guard access.role >= .editor else { return .forbidden }
+        guard access.role >= .editor else { throw DriveRefusal.forbidden }
         if case .deleted = item.state, !access.seesHistory(at: item.placedChange) {
-            return .noSuchItem
+            throw DriveRefusal.noSuchItem
         }
-        return nil
     }
 
     /// Moves an item to the trash.

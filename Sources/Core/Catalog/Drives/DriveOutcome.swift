@@ -1,17 +1,6 @@
 import Primitives
 import Wire
 
-/// A command that writes items on behalf of a user. `WriteRules` checks each write against the
-/// user's permissions.
-protocol SubjectCommand: ScopedCommand {}
-
-/// A command that changes the tree of a drive.
-protocol DriveCommand: SubjectCommand where Outcome == DriveOutcome {}
-
-extension DriveCommand {
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
-}
-
 /// The outcome of a command that changes a drive.
 @Wire package enum DriveOutcome: CommandOutcome {
     /// The command succeeded. Carries the item's new state.

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Returns a drive's usage and quota. Requires a role on the root.
-@Wire package struct DriveQuery: Query {
+@Wire package struct DriveQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 69, mayAnswerFromMemory: true)
 
     package let drive: BucketName
@@ -14,18 +14,11 @@ import Wire
         self.subject = subject.subject
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<DriveUsage> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner(), let row = try drive.row(),
-            let root = try drive.item(.root)
-        else { return .noSuchBucket }
-        guard let access = try drive.access(of: self.subject, to: [root], ownedBy: owner) else {
-            return .absent
-        }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> DriveUsage {
+        guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }
+        let root = try drive.require(ItemPath(), for: self.subject)
         let buckets = try view.bucketCharges(of: self.drive)
-        return .found(DriveUsage(row: row, root: root, role: access.role, buckets: buckets))
+        return DriveUsage(row: row, root: root.item, role: root.access.role, buckets: buckets)
     }
 }
 

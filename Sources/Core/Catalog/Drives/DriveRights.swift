@@ -122,6 +122,10 @@ struct ItemAccess {
         return access.role >= .viewer || access.mayAdd ? access : nil
     }
 
+    func allows(_ role: DriveRole) -> Bool {
+        self.role >= role || PlantedBug.skipPermissionCheck.isPlanted
+    }
+
     /// Returns whether the user may see content that was deleted or replaced by a change.
     func seesHistory(at change: VersionID) -> Bool {
         self.since.map { $0.change <= change } ?? true

@@ -64,7 +64,7 @@ extension DriveTree {
     /// Returns whether the subject may add files to the last of `folders` but not edit it. An
     /// uploader may also be a viewer.
     func isUploader(_ subject: Subject, in folders: [Item]) throws(StoreError) -> Bool {
-        guard let rights = try self.rights(of: subject, to: folders) else { return false }
+        guard let rights = try self.view.rights(of: subject, to: folders) else { return false }
         return rights.mayAdd && rights.role < .editor
     }
 

@@ -6,10 +6,12 @@ import Wire
 ///
 /// Each change writes the item, and updates the sums and the change number of all its ancestors. A
 /// folder's change number therefore shows whether any descendant has changed.
-final class DriveTree {
+package final class DriveTree {
     unowned let entry: OpenEntry
     let name: BucketName
     let owner: OwnerID
+    /// The version of the drive's bucket, for which content must be sealed.
+    let sealedFor: VersionID
     var drive: Drive { didSet { self.isDriveChanged = true } }
     private var isDriveChanged = false
     /// Whether any item or grant has changed.
@@ -31,6 +33,7 @@ final class DriveTree {
         self.entry = entry
         self.name = name
         self.owner = bucket.owner
+        self.sealedFor = bucket.version
         self.drive = drive
         self.folders = ChangedFolders(countingAgainst: entry.meter)
         self.grants = GrantCache(entry)
@@ -56,7 +59,9 @@ final class DriveTree {
                 .folder(FolderSums())))
     }
 
-    var view: DriveView { DriveView(self.entry.view, self.name, self.folders, self.grants) }
+    var view: DriveView {
+        DriveView(self.entry.view, self.name, self.folders, self.grants, ownedBy: self.owner)
+    }
     var allowance: HistoryAllowance { HistoryAllowance(tree: self) }
     var atomicSave: AtomicSave { AtomicSave(tree: self) }
     var locks: DriveLocks { DriveLocks(tree: self) }
@@ -65,23 +70,13 @@ final class DriveTree {
 
     // MARK: Permissions
 
-    /// Returns why the subject may not act with `role` on an item, or `nil` if they may.
+    /// Returns whether the subject may act with `role` on an item.
     ///
     /// - Parameter items: The item's ancestors from the root down, followed by the item.
-    func refusal(
-        of subject: Subject, as role: DriveRole, on items: [Item]
-    ) throws(StoreError) -> DriveRefusal? {
-        guard let access = try self.access(of: subject, to: items) else { return .noSuchItem }
-        return access.role >= role || PlantedBug.skipPermissionCheck.isPlanted ? nil : .forbidden
-    }
-
-    func access(of subject: Subject, to items: [Item]) throws(StoreError) -> ItemAccess? {
-        try self.view.access(of: subject, to: items, ownedBy: self.owner)
-    }
-
-    /// See `DriveView.rights`.
-    func rights(of subject: Subject, to items: [Item]) throws(StoreError) -> ItemAccess? {
-        try self.view.rights(of: subject, to: items, ownedBy: self.owner)
+    func allows(
+        _ role: DriveRole, to subject: Subject, on items: [Item]
+    ) throws(StoreError) -> Bool {
+        try self.view.access(of: subject, to: items)?.allows(role) ?? false
     }
 
     /// Returns whether any of `folders` that is not among `others` has a grant.
@@ -125,13 +120,21 @@ final class DriveTree {
                 action, by: subject, item: item.number, name: self.title(of: item), in: self.name,
                 details: details)
         }
-        var access = try self.rights(of: subject, to: folders + [item])
+        var access = try self.view.rights(of: subject, to: folders + [item])
         if let rights = access, rights.role < .viewer {
             access = .upload(item.number, ownedBy: self.owner)
         }
         return .itemChanged(
             LocatedItem(
                 item, in: folders, for: access ?? .lost(on: item.number, ownedBy: self.owner)))
+    }
+
+    /// Like the other `report`, for a command that didn't write the item itself.
+    func report(
+        _ target: AuthorizedItem, as action: AuditAction?, _ details: AuditDetails = [:]
+    ) throws(StoreError) -> DriveOutcome {
+        try self.report(
+            target.item, in: target.path.folders, for: target.subject, as: action, details)
     }
 
     // MARK: Rows
@@ -253,6 +256,21 @@ final class DriveTree {
         return marked.reversed()
     }
 
+    /// Changes an item, apart from its location and size, and audits that `aspect` has changed.
+    func update(
+        _ aspect: String, of target: AuthorizedItem, if precondition: ItemPrecondition,
+        _ change: (inout Item) -> Void
+    ) throws -> DriveOutcome {
+        guard precondition.holds(for: target.item) else { throw DriveRefusal.changed }
+        var item = target.item
+        change(&item)
+        item.markUpdated(by: target.subject.user, self.entry)
+        try self.write(item, from: target.item)
+        let folders = self.propagate(target.path.folders, FolderDelta())
+        return try self.report(
+            item, in: folders, for: target.subject, as: .changed, [.changed: aspect])
+    }
+
     /// Returns a random number. Those of one entry are consecutive, so their rows are adjacent.
     func allocateNumber() -> ItemNumber {
         let number = self.drive.nextItem
@@ -337,22 +355,22 @@ final class DriveTree {
 
     // MARK: Quota and permanent deletion
 
-    /// Returns why a file of `size` bytes doesn't fit at `place`, or `nil` if it does.
+    /// Checks that a file of `size` bytes fits at `place`.
     ///
     /// - Parameters:
     ///   - reserved: The bytes of quota that are already reserved for this file.
     ///   - sharedBytes: The bytes of the replaced file whose chunks the new one has too.
-    func refusal(
-        ofSize size: UInt64, at place: FoundPath, reserved: UInt64 = 0, sharedBytes: UInt64 = 0
-    ) throws(StoreError) -> DriveRefusal? {
-        guard let quota = self.drive.quotaBytes, let root = place.folders.first else { return nil }
+    func requireSpace(
+        for size: UInt64, at place: FoundPath, reserved: UInt64 = 0, sharedBytes: UInt64 = 0
+    ) throws {
+        guard let quota = self.drive.quotaBytes, let root = place.folders.first else { return }
         let replaced = place.item?.bytes ?? 0
         let sum = root.bytes.adding(Int64(clamping: size)).adding(-Int64(clamping: replaced))
             .adding(Int64(clamping: self.drive.reservedBytes)).adding(-Int64(clamping: reserved))
-        if size > replaced, sum > quota { return .quotaExceeded }
+        if size > replaced, sum > quota { throw DriveRefusal.quotaExceeded }
         // The replaced content becomes an old version, which must fit too.
         let charge = HistoryAllowance.charge(for: replaced, sharedBytes: sharedBytes)
-        return try self.allowance.admits(charge) ? nil : .trashFull
+        guard try self.allowance.admits(charge) else { throw DriveRefusal.trashFull }
     }
 
     /// Permanently deletes an item. What exceeds one command's budget is left to the expiry queue.

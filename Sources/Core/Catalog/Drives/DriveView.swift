@@ -10,6 +10,8 @@ import Primitives
     /// Modified folders whose rows haven't been written yet.
     @Label("_") private var folders: ChangedFolders?
     @Label("_") private var grants: GrantCache?
+    /// The owner, if it has been read already.
+    @Label("ownedBy") private var knownOwner: OwnerID?
 
     /// Decodes the drive's name from the key of any of its rows.
     static func name(ofRow key: [UInt8]) throws(StoreError) -> BucketName {
@@ -25,32 +27,35 @@ import Primitives
 
     /// Returns the drive's owner, or `nil` if the drive doesn't exist.
     func owner() throws(StoreError) -> OwnerID? {
-        try self.view.bucket(self.name).flatMap { $0.isDrive ? $0.owner : nil }
+        if let knownOwner { return knownOwner }
+        return try self.view.bucket(self.name).flatMap { $0.isDrive ? $0.owner : nil }
+    }
+
+    /// Returns a view that remembers the owner, or `nil` if the drive doesn't exist.
+    func opened() throws(StoreError) -> DriveView? {
+        try self.owner().map { DriveView(self.view, self.name, ownedBy: $0) }
     }
 
     /// Returns the subject's access to an item, or `nil` if they may not know that it exists.
     ///
     /// - Parameter items: The item's ancestors from the root down, followed by the item.
-    func access(
-        of subject: Subject, to items: [Item], ownedBy owner: OwnerID
-    ) throws(StoreError) -> ItemAccess? {
-        let rights = try self.rights(of: subject, to: items, ownedBy: owner)
+    func access(of subject: Subject, to items: [Item]) throws(StoreError) -> ItemAccess? {
+        let rights = try self.rights(of: subject, to: items)
         return rights.flatMap { $0.role >= .viewer ? $0 : nil }
     }
 
     /// Computes the subject's effective permissions on an item, for both reads and writes. Unlike
     /// `access`, this also returns the permissions of uploaders.
-    func rights(
-        of subject: Subject, to items: [Item], ownedBy owner: OwnerID
-    ) throws(StoreError) -> ItemAccess? {
-        let rights = try self.rightsWithoutScope(of: subject, to: items, ownedBy: owner)
+    func rights(of subject: Subject, to items: [Item]) throws(StoreError) -> ItemAccess? {
+        let rights = try self.rightsWithoutScope(of: subject, to: items)
         guard let rights, let scope = subject.scope else { return rights }
         return rights.within(scope, items, in: self.name)
     }
 
     private func rightsWithoutScope(
-        of subject: Subject, to items: [Item], ownedBy owner: OwnerID
+        of subject: Subject, to items: [Item]
     ) throws(StoreError) -> ItemAccess? {
+        guard let owner = try self.owner() else { return nil }
         if owner == subject.user.owner { return ItemAccess(inDriveOf: owner) }
         let role = subject.teams.first { $0.team.owner == owner }?.role
         var rights = role.map { ItemAccess($0, inDriveOf: owner) }
@@ -262,14 +267,13 @@ struct FoundPath {
         }
     }
 
-    /// Returns why the missing names can't be created, or `nil` if they can.
+    /// Checks that the missing names can be created.
     ///
     /// - Parameter createsParents: Whether all names but the last may be created as folders.
-    func refusalToCreate(createsParents: Bool) -> DriveRefusal? {
-        guard let folder = self.folders.last else { return .noSuchItem }
-        guard folder.isFolder else { return .wrongKind }
-        guard self.isPresent, self.missing.count == 1 || createsParents else { return .noSuchItem }
-        return self.folders.count + self.missing.count - 1 > CatalogLimits.itemDepth
-            ? .tooDeep : nil
+    func requireCreatable(createsParents: Bool) throws(DriveRefusal) {
+        guard let folder = self.folders.last else { throw .noSuchItem }
+        guard folder.isFolder else { throw .wrongKind }
+        guard self.isPresent, self.missing.count == 1 || createsParents else { throw .noSuchItem }
+        if self.folders.count + self.missing.count - 1 > CatalogLimits.itemDepth { throw .tooDeep }
     }
 }

@@ -6,7 +6,7 @@ import Wire
 ///
 /// The command only marks the items, and the group removes their rows later, so a trash of any size
 /// can be emptied.
-@Wire package struct EmptyTrash: ScopedCommand {
+@Wire package struct EmptyTrash: DriveCommand {
     package static let rules = CommandRules(
         tag: 77, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
@@ -26,13 +26,14 @@ import Wire
         case forbidden = 92
     }
 
-    package var slot: Slot? { self.drive.slot }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome {
+        reason == .noSuchDrive ? .noSuchBucket : .forbidden
+    }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive), let root = try tree.view.item(.root),
-            let access = try tree.access(of: self.subject, to: [root])
+    package func apply(to tree: DriveTree) throws -> Outcome {
+        let entry = tree.entry
+        guard let root = try tree.view.item(.root),
+            let access = try tree.view.access(of: self.subject, to: [root])
         else { return .noSuchBucket }
         guard access.role >= .manager else { return .forbidden }
         let prefix = CatalogKeys.trash(of: self.drive)

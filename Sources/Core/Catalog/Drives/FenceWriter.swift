@@ -13,7 +13,7 @@ import Wire
 
 /// Makes a drive refuse the requests that a client has sent so far, if they are still on their way.
 /// Afterwards the client can learn from the change feed which of them were applied.
-@Wire package struct FenceWriter: ScopedCommand {
+@Wire package struct FenceWriter: DriveCommand {
     package static let rules = CommandRules(tag: 190, scope: .dataGroups, proposer: .edge)
 
     package let writer: UInt64
@@ -38,16 +38,11 @@ import Wire
         @Tag(191) case noSuchItem
     }
 
-    package var slot: Slot? { self.drive.slot }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchItem }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchItem }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .noSuchItem }
-        let items = try tree.view.find(self.path).items
-        guard try tree.refusal(of: self.subject, as: .viewer, on: items) == nil else {
-            return .noSuchItem
-        }
+    package func apply(to tree: DriveTree) throws -> Outcome {
+        let entry = tree.entry
+        try tree.view.require(.viewer, of: self.subject, on: tree.view.find(self.path).items)
         let key = FenceRows.key(of: self.subject.user, in: self.drive)
         let others = try entry.view.row(CatalogFamilies.rows, key, as: Fences.self)?.tokens ?? []
         let token = FencingToken(writer: self.writer, epoch: entry.version.position)

@@ -4,7 +4,7 @@ import Wire
 
 /// Returns one page of a folder's children together with the manifests of the files, so that
 /// thousands of small files can be read with a few queries.
-@Wire package struct FilesQuery: Query {
+@Wire package struct FilesQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 78, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -23,21 +23,15 @@ import Wire
         self.after = after
     }
 
-    package var slot: Slot? { self.drive.slot }
-
     /// Smaller than other pages, since an edge holds one for as long as a download takes.
     private static let pageBytes = 512 << 10
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FilesPage> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(ItemPath(from: self.folder))
-        guard let folder = found.item, folder.isFolder, found.isPresent,
-            try drive.access(of: self.subject, to: found.items, ownedBy: owner) != nil
-        else { return .absent }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> FilesPage {
+        let folder = try drive.require(ItemPath(from: self.folder), for: self.subject).item
+        guard folder.isFolder else { throw DriveRefusal.noSuchItem }
         let prefix = CatalogKeys.children(of: folder.number, in: self.drive)
         let budget = PageBudget(CatalogLimits.listPage, bytes: Self.pageBytes, in: view)
-        let page: FilesPage = try budget.page(at: prefix, after: self.after) {
+        return try budget.page(at: prefix, after: self.after) {
             (row) throws(StoreError) in
             let item = try row.decoded(as: Item.self)
             let object = try item.file.map { (file) throws(StoreError) in
@@ -45,7 +39,6 @@ import Wire
             }
             return ListedFile(item: item, object: object)
         }
-        return .found(page)
     }
 }
 

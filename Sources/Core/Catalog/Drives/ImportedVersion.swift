@@ -27,18 +27,15 @@ import Wire
         return VersionID(position: UInt64(UInt16.max - self.rank), history: history)
     }
 
-    /// Returns why the version can't be added to the file, or `nil` if it can. An import never
-    /// evicts anything.
-    func refusal(
-        ofSize size: UInt64, at found: FoundPath, in tree: DriveTree
-    ) throws(StoreError) -> DriveRefusal? {
-        guard let item = found.item else { return .noSuchItem }
+    /// Checks that the version can be added to the file. An import never evicts anything.
+    func check(size: UInt64, at found: FoundPath, in tree: DriveTree) throws {
+        guard let item = found.item else { throw DriveRefusal.noSuchItem }
         let key = CatalogKeys.fileVersion(self.id, of: item.number, in: tree.name)
         guard try tree.entry.view.row(CatalogFamilies.rows, key, as: FileVersion.self) == nil else {
-            return .nameTaken
+            throw DriveRefusal.nameTaken
         }
         let needed = tree.drive.historyBytes.adding(Int64(clamping: size))
-        return needed > tree.drive.quotaBytes ?? .max ? .trashFull : nil
+        if needed > tree.drive.quotaBytes ?? .max { throw DriveRefusal.trashFull }
     }
 
     /// Adds the version, leaving the file's current content unchanged.

@@ -47,10 +47,9 @@ import Wire
     package var slot: Slot? { self.drive.slot }
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ItemChanges> {
-        let drive = view.drive(self.drive)
-        guard let bucket = try view.bucket(self.drive), let row = try drive.row() else {
-            return .noSuchBucket
-        }
+        guard let bucket = try view.bucket(self.drive) else { return .noSuchBucket }
+        let drive = DriveView(view, self.drive, ownedBy: bucket.owner)
+        guard let row = try drive.row() else { return .noSuchBucket }
         let found = try drive.find(self.folder)
         // This comes first, since the lost history may have created or shared the folder. An
         // ancestor may be purged before the folder is.
@@ -59,7 +58,7 @@ import Wire
             return .noSuchBucket
         }
         guard let folder = found.item, folder.isFolder,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: bucket.owner),
+            let access = try drive.access(of: self.subject, to: found.items),
             found.isVisible(with: access)
         else { return .absent }
         // Changes from before the user got access are hidden.

@@ -4,7 +4,7 @@ import Wire
 
 /// Looks up a file or folder by path or number. The result has everything that a request needs: the
 /// item's path as the subject may see it, their role, and optionally the manifest.
-@Wire package struct ItemQuery: Query {
+@Wire package struct ItemQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 64, mayAnswerFromMemory: true)
 
     package let drive: BucketName
@@ -26,25 +26,16 @@ import Wire
         self.withManifest = withManifest
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FoundItem> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(self.path)
-        guard let item = found.item,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
-            found.isVisible(with: access)
-        else { return .absent }
-        let file = try drive.file(of: item, version: self.version, for: self.subject, with: access)
-        guard file != nil || self.version == nil else { return .absent }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> FoundItem {
+        let target = try drive.require(self.path, for: self.subject, trash: .visible)
+        let file = try drive.file(
+            of: target.item, version: self.version, for: self.subject, with: target.access)
+        guard file != nil || self.version == nil else { throw DriveRefusal.noSuchItem }
         var object: FoundObject?
         if self.withManifest, let file {
             object = try FoundObject(file.head, in: self.drive, withManifest: true, view)
         }
-        return .found(
-            FoundItem(
-                place: LocatedItem(item, in: found.folders, for: access), object: object))
+        return FoundItem(place: target.located, object: object)
     }
 }
 

@@ -4,7 +4,7 @@ import Wire
 
 /// Renames or moves a file or folder, or restores it from the trash. Moving a folder costs the same
 /// as moving a file, regardless of its contents.
-@Wire package struct MoveItem: DriveCommand {
+@Wire package struct MoveItem: ItemCommand {
     package static let rules = CommandRules(
         tag: 66, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -36,29 +36,19 @@ import Wire
         self.precondition = precondition
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let source = try tree.view.find(self.source)
-        guard let item = source.item else { return .driveRefused(.noSuchItem) }
-        guard item.number != .root else { return .driveRefused(.isRoot) }
-        if let refusal = try tree.refusal(toTake: item, from: source.folders, by: self.subject) {
-            return .driveRefused(refusal)
-        }
+        guard let item = source.item else { throw DriveRefusal.noSuchItem }
+        try tree.requireRemovable(item, from: source.folders, by: self.subject)
         guard source.isPresent || self.precondition == .none || self.precondition == .absent else {
-            return .driveRefused(.noSuchItem)
+            throw DriveRefusal.noSuchItem
         }
         guard self.precondition.holds(for: source.isPresent ? item : nil) else {
-            return .driveRefused(.changed)
+            throw DriveRefusal.changed
         }
         let start = self.target.start == .none ? item.folder : self.target.start
         let target = try tree.view.find(ItemPath(from: start, self.target.names))
-        if let refusal = try self.refusal(for: target, of: item, source, tree) {
-            return .driveRefused(refusal)
-        }
+        try self.check(target, for: item, source, tree)
         if source.isPresent, self.mayBeAtomicSave,
             let outcome = try tree.atomicSave.replace(target, with: item, by: self.subject)
         {
@@ -73,33 +63,32 @@ import Wire
         if case .at = self.precondition { self.replaces } else { true }
     }
 
-    private func refusal(
-        for target: FoundPath, of item: Item, _ source: FoundPath, _ tree: DriveTree
-    ) throws(StoreError) -> DriveRefusal? {
-        guard let name = self.target.names.last else { return .nameTaken }
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: target.folders) {
-            return refusal
+    private func check(
+        _ target: FoundPath, for item: Item, _ source: FoundPath, _ tree: DriveTree
+    ) throws {
+        guard let name = self.target.names.last else { throw DriveRefusal.nameTaken }
+        try tree.view.require(.editor, of: self.subject, on: target.folders)
+        if target.folders.contains(where: { $0.number == item.number }) {
+            throw DriveRefusal.insideItself
         }
-        if target.folders.contains(where: { $0.number == item.number }) { return .insideItself }
         if let present = target.item {
-            guard target.isPresent else { return .noSuchItem }
+            guard target.isPresent else { throw DriveRefusal.noSuchItem }
             let isSame = present.number == item.number
             // Moving an item onto itself can only change the spelling of its name, such as its
             // case.
             let mayReplace =
                 self.replaces && source.isPresent && !present.isFolder && !item.isFolder
-            if !isSame, !mayReplace { return .nameTaken }
-            if isSame, name == item.name { return nil }
-        } else if let refusal = target.refusalToCreate(createsParents: self.createsParents) {
-            return refusal
+            if !isSame, !mayReplace { throw DriveRefusal.nameTaken }
+            if isSame, name == item.name { return }
+        } else {
+            try target.requireCreatable(createsParents: self.createsParents)
         }
         // A restored item counts against the quota again.
         if !source.isPresent, let root = target.folders.first,
             item.bytes > tree.drive.freeBytes(beside: root) ?? .max
         {
-            return .quotaExceeded
+            throw DriveRefusal.quotaExceeded
         }
-        return nil
     }
 
     private func move(

@@ -4,7 +4,7 @@ import Wire
 
 /// Lists a drive like an S3 bucket: returns one page of files in the byte order of their paths. An
 /// empty folder appears as a key that ends in a slash.
-@Wire package struct PathsQuery: Query {
+@Wire package struct PathsQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 70, mayAnswerFromMemory: false)
 
     package let list: ListObjects
@@ -15,19 +15,13 @@ import Wire
         self.subject = subject.subject
     }
 
-    package var slot: Slot? { self.list.bucket.slot }
+    package var drive: BucketName { self.list.bucket }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ObjectPage> {
-        let drive = view.drive(self.list.bucket)
-        guard let owner = try drive.owner(), let root = try drive.item(.root) else {
-            return .noSuchBucket
-        }
-        guard try drive.access(of: self.subject, to: [root], ownedBy: owner) != nil else {
-            return .absent
-        }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> ObjectPage {
+        let root = try drive.require(ItemPath(), for: self.subject).item
         var listing = PathListing(drive, self.list)
         if self.list.limit > 0 { _ = try listing.visit(root, path: []) }
-        return .found(listing.page)
+        return listing.page
     }
 }
 

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Permanently deletes an item in the trash. Requires the manager role.
-@Wire package struct PurgeItem: DriveCommand {
+@Wire package struct PurgeItem: ItemCommand {
     package static let rules = CommandRules(tag: 69, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
@@ -16,19 +16,14 @@ import Wire
         self.item = item
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(ItemPath(from: self.item))
         guard let item = found.item,
-            let access = try tree.access(of: self.subject, to: found.folders),
+            let access = try tree.view.access(of: self.subject, to: found.folders),
             found.isVisible(with: access)
-        else { return .driveRefused(.noSuchItem) }
-        guard access.role >= .manager else { return .driveRefused(.forbidden) }
-        guard !found.isPresent else { return .driveRefused(.notDeleted) }
+        else { throw DriveRefusal.noSuchItem }
+        guard access.role >= .manager else { throw DriveRefusal.forbidden }
+        guard !found.isPresent else { throw DriveRefusal.notDeleted }
         // The item is in the trash only because an ancestor was deleted.
         if item.isPresent { try tree.detach(item, of: found.folders) }
         try tree.purge(item)

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates or overwrites a file in a drive. Overwritten content is kept as an old version.
-@Wire package struct PutFile: DriveCommand {
+@Wire package struct PutFile: ItemCommand {
     package static let rules = CommandRules(
         tag: 64, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -31,22 +31,16 @@ import Wire
         self.precondition = precondition
     }
 
-    package typealias Outcome = DriveOutcome
-
     private var isWellFormed: Bool { self.content.allows(size: self.file.size) }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        try self.apply(to: entry, mayBeAtomicSave: true)
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        try self.apply(to: tree, mayBeAtomicSave: true)
     }
 
     /// - Parameter mayBeAtomicSave: Whether the file may complete an editor's save.
-    func apply(to entry: OpenEntry, mayBeAtomicSave: Bool) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive),
-            let bucket = try entry.anyBucket(self.drive)
-        else { return .driveRefused(.noSuchDrive) }
-        if case .object(let content) = self.content, content.sealedFor != bucket.version {
+    func apply(to tree: DriveTree, mayBeAtomicSave: Bool) throws -> DriveOutcome {
+        let entry = tree.entry
+        if case .object(let content) = self.content, content.sealedFor != tree.sealedFor {
             return .bucketReplaced
         }
         var found = try tree.view.find(self.path)
@@ -56,12 +50,12 @@ import Wire
         if let free {
             tree.skipNumbers(for: self.path, to: free)
             found = free
-        } else if let refusal = try self.refusal(for: found, in: tree) {
-            return .driveRefused(refusal)
+        } else {
+            try tree.view.require(.editor, of: self.subject, on: found.items)
+            try found.requireStorable(
+                if: self.precondition, createsParents: self.missingFolders != .refused)
         }
-        if let refusal = try self.refusal(toStoreAt: found, in: tree) {
-            return .driveRefused(refusal)
-        }
+        try self.checkLocksAndSpace(at: found, in: tree)
         let manifest: ManifestID
         var upload: Upload?
         switch self.content {
@@ -77,7 +71,7 @@ import Wire
             guard try entry.view.progress(of: name)?.revision == revision,
                 try entry.view.fileUpload(name) == nil
             else {
-                return .driveRefused(.noSuchUpload)
+                throw DriveRefusal.noSuchUpload
             }
             manifest = id.manifest
             upload = try entry.view.upload(name)
@@ -89,7 +83,7 @@ import Wire
         }
         let head = ObjectHead(
             version: entry.version, manifest: manifest, isInline: self.content.isInline,
-            sealedFor: bucket.version, size: self.file.size, modified: entry.now,
+            sealedFor: tree.sealedFor, size: self.file.size, modified: entry.now,
             etag: self.file.etag, sha256: self.file.sha256, checksums: self.file.checksums,
             attributes: self.file.attributes)
         let stored = StoredFile(head: head, details: self.file.details)
@@ -105,36 +99,29 @@ import Wire
         return outcome
     }
 
-    private func refusal(
-        toStoreAt found: FoundPath, in tree: DriveTree
-    ) throws(StoreError) -> DriveRefusal? {
+    private func checkLocksAndSpace(at found: FoundPath, in tree: DriveTree) throws {
         // `WriteRules` would refuse too, but by rolling back a whole `PutFiles`.
         guard try tree.locks.allowsWriting(found.items, by: self.subject) else {
-            return .locked
+            throw DriveRefusal.locked
         }
-        if let imported { return try imported.refusal(ofSize: self.file.size, at: found, in: tree) }
+        if let imported { return try imported.check(size: self.file.size, at: found, in: tree) }
         var held: UInt64 = 0
         if case .upload(let id, _, _, _) = self.content {
             held = try tree.entry.view.heldBytes(of: UploadName(bucket: self.drive, id: id))
         }
-        return try tree.refusal(ofSize: self.file.size, at: found, reserved: held)
-    }
-
-    private func refusal(
-        for found: FoundPath, in tree: DriveTree
-    ) throws(StoreError) -> DriveRefusal? {
-        try tree.refusal(of: self.subject, as: .editor, on: found.items)
-            ?? found.refusalToStore(
-                if: self.precondition, createsParents: self.missingFolders != .refused)
+        try tree.requireSpace(for: self.file.size, at: found, reserved: held)
     }
 }
 
 extension FoundPath {
-    /// Returns why an editor can't store a file here, apart from locks and the quota.
-    func refusalToStore(if precondition: ItemPrecondition, createsParents: Bool) -> DriveRefusal? {
-        guard precondition.holds(for: self.isPresent ? self.item : nil) else { return .changed }
-        guard let item else { return self.refusalToCreate(createsParents: createsParents) }
-        return !self.isPresent ? .noSuchItem : item.isFolder ? .wrongKind : nil
+    /// Checks that an editor can store a file here, apart from locks and the quota.
+    func requireStorable(
+        if precondition: ItemPrecondition, createsParents: Bool
+    ) throws(DriveRefusal) {
+        guard precondition.holds(for: self.isPresent ? self.item : nil) else { throw .changed }
+        guard let item else { return try self.requireCreatable(createsParents: createsParents) }
+        guard self.isPresent else { throw .noSuchItem }
+        if item.isFolder { throw .wrongKind }
     }
 }
 

@@ -75,7 +75,7 @@ import Wire
 
     package var slot: Slot? { self.drive.slot }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome {
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome {
         .filesPut(self.files.map { _ in .refused(reason) })
     }
 
@@ -94,7 +94,7 @@ import Wire
             let put = PutFile(
                 file.file, .object(file.content), to: file.path, in: self.drive, by: subject,
                 missingFolders: .created, precondition: file.precondition)
-            switch try put.apply(to: entry, mayBeAtomicSave: false) {
+            switch try put.withTree(in: entry, { try put.apply(to: $0, mayBeAtomicSave: false) }) {
             case .itemChanged(let stored):
                 let item = stored.item
                 outcomes.append(.stored(Stored(stored.maskingName(as: file.path.names.last))))

@@ -4,7 +4,7 @@ import Wire
 
 /// A `PutFile` by an editor that also does what WebDAV would otherwise look up first: it checks the
 /// client's conditions, keeps the file's properties, and reports whether it replaced a file.
-@Wire package struct SaveFile: DriveCommand {
+@Wire package struct SaveFile: ItemCommand {
     package static let rules = CommandRules(
         tag: 203, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -24,26 +24,19 @@ import Wire
         package var lock: LockToken?
     }
 
-    package typealias Outcome = DriveOutcome
+    package var drive: BucketName { self.put.drive }
+    package var subject: Subject { self.put.subject }
 
-    package var slot: Slot? { self.put.slot }
-    var subject: Subject { self.put.subject }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.put.drive) else {
-            return .driveRefused(.noSuchDrive)
-        }
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.put.path)
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
-            return .driveRefused(refusal)
-        }
-        guard try self.conditionsHold(at: found, in: tree) else { return .driveRefused(.changed) }
-        guard let replaced = found.item?.file else { return try self.put.apply(to: entry) }
+        try tree.view.require(.editor, of: self.subject, on: found.items)
+        guard try self.conditionsHold(at: found, in: tree) else { throw DriveRefusal.changed }
+        guard let replaced = found.item?.file else { return try self.put.apply(to: tree) }
         var put = self.put
         put.file.attributes.metadata = replaced.head.attributes.metadata.filter {
             $0.name == Self.propertiesHeader
         }
-        let outcome = try put.apply(to: entry)
+        let outcome = try put.apply(to: tree)
         guard case .itemChanged(var place) = outcome else { return outcome }
         place.isReplacement = true
         return .itemChanged(place)

@@ -1,6 +1,6 @@
 /// A command that a session or link may cause. `OpenEntry` runs it only if the subject's scope
 /// allows this kind of command. `DriveView.rights` then confines it to the scope's folder.
-protocol ScopedCommand: Command {
+package protocol ScopedCommand: Command {
     var subject: Subject { get }
 
     /// Returns the command's outcome if it is refused or rolled back for `reason`.

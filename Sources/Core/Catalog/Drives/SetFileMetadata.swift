@@ -4,7 +4,7 @@ import Wire
 
 /// Replaces a file's attributes and modification time, or its executable bit, without creating a
 /// new version.
-@Wire package struct SetFileMetadata: DriveCommand {
+@Wire package struct SetFileMetadata: ItemCommand {
     package static let rules = CommandRules(
         tag: 92, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -41,19 +41,9 @@ import Wire
         self.isExecutable = isExecutable
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
-        let found = try tree.view.find(self.path)
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
-            return .driveRefused(refusal)
-        }
-        guard let item = found.item, found.isPresent else { return .driveRefused(.noSuchItem) }
-        guard let file = item.file else { return .driveRefused(.wrongKind) }
-        guard self.precondition.holds(for: item) else { return .driveRefused(.changed) }
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let target = try tree.view.require(self.path, for: self.subject, as: .editor)
+        guard let file = target.item.file else { throw DriveRefusal.wrongKind }
         var (head, details) = (file.head, file.details)
         if let isExecutable {
             details.isExecutable = isExecutable
@@ -61,12 +51,8 @@ import Wire
             details.modifiedNanoseconds = self.modifiedNanoseconds
             head = head.copied(as: head.version, at: head.modified, self.attributes)
         }
-        var changed = item
-        changed.content = .file(StoredFile(head: head, details: details))
-        changed.markUpdated(by: self.subject.user, entry)
-        try tree.write(changed, from: item)
-        let folders = tree.propagate(found.folders, FolderDelta())
-        return try tree.report(
-            changed, in: folders, for: self.subject, as: .changed, [.changed: "metadata"])
+        return try tree.update("metadata", of: target, if: self.precondition) {
+            $0.content = .file(StoredFile(head: head, details: details))
+        }
     }
 }

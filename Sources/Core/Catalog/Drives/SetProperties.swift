@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Replaces a folder's client-defined properties.
-@Wire package struct SetProperties: DriveCommand {
+@Wire package struct SetProperties: ItemCommand {
     package static let rules = CommandRules(
         tag: 88, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -25,25 +25,11 @@ import Wire
         self.precondition = precondition
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
-        let found = try tree.view.find(self.path)
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
-            return .driveRefused(refusal)
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let target = try tree.view.require(self.path, for: self.subject, as: .editor)
+        guard target.item.isFolder else { throw DriveRefusal.wrongKind }
+        return try tree.update("properties", of: target, if: self.precondition) {
+            $0.properties = self.properties
         }
-        guard let item = found.item, found.isPresent else { return .driveRefused(.noSuchItem) }
-        guard item.isFolder else { return .driveRefused(.wrongKind) }
-        guard self.precondition.holds(for: item) else { return .driveRefused(.changed) }
-        var changed = item
-        changed.properties = self.properties
-        changed.markUpdated(by: self.subject.user, entry)
-        try tree.write(changed, from: item)
-        let folders = tree.propagate(found.folders, FolderDelta())
-        return try tree.report(
-            changed, in: folders, for: self.subject, as: .changed, [.changed: "properties"])
     }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Returns one page of a drive's trash, most recently deleted first.
-@Wire package struct TrashQuery: Query {
+@Wire package struct TrashQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 66, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -22,29 +22,23 @@ import Wire
         self.limit = limit
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<TrashPage> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> TrashPage {
         let prefix = CatalogKeys.trash(of: self.drive)
         let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         if let after {
             cursor.seek(CatalogKeys.trash(after.item, at: after.deleted, in: self.drive) + [0])
         }
-        let page: TrashPage = try PageBudget(self.limit, in: view).page(of: cursor) {
+        return try PageBudget(self.limit, in: view).page(of: cursor) {
             (row) throws(StoreError) in
             let position = try Self.position(ofKey: row.key, prefixBytes: prefix.count)
             // The ancestors are unavailable if one is permanently deleted or the path is too deep.
             guard let item = try drive.item(position.item),
                 let folders = try drive.folders(above: item),
-                let access = try drive.access(
-                    of: self.subject, to: folders + [item], ownedBy: owner),
+                let access = try drive.access(of: self.subject, to: folders + [item]),
                 access.seesHistory(at: item.placedChange)
             else { return (nil, position) }
             return (LocatedItem(item, in: folders, for: access), position)
         }
-        return .found(page)
     }
 
     private static func position(ofKey key: [UInt8], prefixBytes: Int) throws(StoreError)

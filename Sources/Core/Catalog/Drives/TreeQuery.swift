@@ -4,7 +4,7 @@ import Wire
 
 /// Returns one page of everything below a folder, depth first, with each folder before its
 /// contents.
-@Wire package struct TreeQuery: Query {
+@Wire package struct TreeQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 216, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -25,24 +25,17 @@ import Wire
         self.limit = limit
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<TreePage> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(self.folder)
-        guard let folder = found.item, folder.isFolder, found.isPresent,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
-        else { return .absent }
-        var walk = try TreeWalk(below: folder.number, in: drive, from: self.start)
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> TreePage {
+        let target = try drive.require(self.folder, for: self.subject)
+        guard target.item.isFolder else { throw DriveRefusal.noSuchItem }
+        var walk = try TreeWalk(below: target.item.number, in: drive, from: self.start)
         let interrupted = self.start.dropFirst(walk.positions.count).map(\.folder)
         var items: [Item] = []
         var budget = PageBudget(self.limit, in: view)
         while !budget.isSpent, let item = try walk.next() { budget.step(adding: item, to: &items) }
-        return .found(
-            TreePage(
-                folder: LocatedItem(folder, in: found.folders, for: access),
-                items: Page(items, next: WalkCursor(walk.positions)), interrupted: interrupted))
+        return TreePage(
+            folder: target.located,
+            items: Page(items, next: WalkCursor(walk.positions)), interrupted: interrupted)
     }
 }
 

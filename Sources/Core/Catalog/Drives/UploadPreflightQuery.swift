@@ -4,7 +4,7 @@ import Wire
 
 /// Checks permission, destination, locks and quota before a file's content is uploaded. `PutFile`
 /// checks them again.
-@Wire package struct UploadPreflightQuery: Query {
+@Wire package struct UploadPreflightQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 79, mayAnswerFromMemory: true)
 
     package let drive: BucketName
@@ -28,37 +28,33 @@ import Wire
         self.sizeBytes = sizeBytes
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UploadPreflight> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner(), let row = try drive.row() else { return .noSuchBucket }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> UploadPreflight {
+        guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }
         let found = try drive.find(self.path)
-        guard let rights = try drive.rights(of: self.subject, to: found.items, ownedBy: owner)
-        else { return .found(UploadPreflight(refusal: .noSuchItem)) }
-        guard rights.mayAdd else { return .found(UploadPreflight(refusal: .forbidden)) }
+        guard let rights = try drive.rights(of: self.subject, to: found.items)
+        else { return UploadPreflight(refusal: .noSuchItem) }
+        guard rights.mayAdd else { return UploadPreflight(refusal: .forbidden) }
         // An uploader's file never replaces another, and no answer may reveal that one exists.
         let isEditor = rights.role >= .editor
-        if let precondition, isEditor || !found.isPresent,
-            let refusal = found.refusalToStore(
-                if: precondition, createsParents: self.createsParents)
-        {
-            return .found(UploadPreflight(refusal: isEditor ? refusal : .noSuchItem))
+        if let precondition, isEditor || !found.isPresent {
+            do throws(DriveRefusal) {
+                try found.requireStorable(if: precondition, createsParents: self.createsParents)
+            } catch { return UploadPreflight(refusal: isEditor ? error : .noSuchItem) }
         }
         if let now, isEditor,
             try !LockView(view, self.drive, row, at: now)
                 .allowsChanging(found.items, by: self.subject)
         {
-            return .found(UploadPreflight(refusal: .locked))
+            return UploadPreflight(refusal: .locked)
         }
         guard let quota = row.quotaBytes, let root = found.items.first else {
-            return .found(UploadPreflight(refusal: nil))
+            return UploadPreflight(refusal: nil)
         }
         let used = root.bytes.adding(Int64(clamping: row.reservedBytes))
         let replaced = isEditor ? found.item?.bytes ?? 0 : 0
         let sum = used.adding(Int64(clamping: self.sizeBytes)).adding(-Int64(clamping: replaced))
         let isFull = self.sizeBytes > replaced && sum > quota
-        return .found(UploadPreflight(refusal: isFull ? .quotaExceeded : nil))
+        return UploadPreflight(refusal: isFull ? .quotaExceeded : nil)
     }
 }
 

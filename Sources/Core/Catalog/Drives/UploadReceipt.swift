@@ -53,7 +53,7 @@ extension PutFile {
 
 /// Looks up the subject's own receipt for a name in a folder to which they may still add files.
 /// The caller checks its expiry, because a group's time doesn't advance while the group is idle.
-@Wire package struct UploadReceiptQuery: Query {
+@Wire package struct UploadReceiptQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 207, mayAnswerFromMemory: true)
 
     package let name: ItemName
@@ -66,17 +66,16 @@ extension PutFile {
         self.subject = subject.subject
     }
 
-    package var slot: Slot? { self.folder.drive.slot }
+    package var drive: BucketName { self.folder.drive }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UploadReceipt> {
-        let drive = view.drive(self.folder.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> UploadReceipt {
         let key = UploadReceiptRows.key(of: self.name, in: self.folder, by: self.subject.user)
         guard let receipt = try view.row(CatalogFamilies.rows, key, as: UploadReceipt.self) else {
-            return .absent
+            throw DriveRefusal.noSuchItem
         }
         let items = try drive.find(ItemPath(from: self.folder.number)).items
-        let rights = try drive.rights(of: self.subject, to: items, ownedBy: owner)
-        return rights?.mayAdd == true ? .found(receipt) : .absent
+        let rights = try drive.rights(of: self.subject, to: items)
+        guard rights?.mayAdd == true else { throw DriveRefusal.forbidden }
+        return receipt
     }
 }

@@ -58,10 +58,10 @@ struct WriteRules {
             return command.proposer != .edge
         }
         func mayEdit(_ items: [Item]?) throws(StoreError) -> Bool {
-            try self.tree.refusal(of: subject, as: .editor, on: items ?? []) == nil
+            try self.tree.allows(.editor, to: subject, on: items ?? [])
         }
         guard let before else {
-            return try self.tree.rights(of: subject, to: folders)?.mayAdd ?? false
+            return try self.tree.view.rights(of: subject, to: folders)?.mayAdd ?? false
         }
         // A name belongs to its folder, so a role on the item alone doesn't allow moving or
         // deleting it.

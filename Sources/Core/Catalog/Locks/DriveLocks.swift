@@ -51,7 +51,8 @@ struct DriveLocks {
     /// by a lock further down would reveal what that folder contains.
     func allowsWriting(_ items: [Item], by subject: Subject) throws(StoreError) -> Bool {
         guard self.tree.drive.lockCount > 0, !PlantedBug.ignoreLock.isPlanted else { return true }
-        guard let rights = try self.tree.rights(of: subject, to: items), rights.role == .uploader,
+        guard let rights = try self.tree.view.rights(of: subject, to: items),
+            rights.role == .uploader,
             let top = items.firstIndex(where: { $0.number == rights.top })
         else { return try self.view.allowsChanging(items, by: subject) }
         return try self.view.allowsChanging(Array(items[...top]), by: subject)
@@ -75,7 +76,7 @@ struct DriveLocks {
     /// returns the broadest.
     func basis(of subject: Subject, on items: [Item]) throws(StoreError) -> Lock.Basis? {
         let tree = self.tree
-        guard try tree.refusal(of: subject, as: .editor, on: items) == nil else { return nil }
+        guard try tree.allows(.editor, to: subject, on: items) else { return nil }
         let editors = [subject.user] + subject.teams.filter { $0.role >= .editor }.map(\.team)
         if let owner = editors.first(where: { $0.owner == tree.owner }) {
             return Lock.Basis(principal: owner, grantedOn: .none)

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates or refreshes a lock (RFC 4918 §9.10).
-@Wire package struct LockItem: SubjectCommand {
+@Wire package struct LockItem: DriveCommand, SubjectCommand {
     package static let rules = CommandRules(tag: 200, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
@@ -36,30 +36,24 @@ import Wire
         @Tag(85) case driveRefused(DriveRefusal)
     }
 
-    package var slot: Slot? { self.drive.slot }
     package var grows: Bool { self.request != .refresh }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
-        let found = try tree.view.find(self.path)
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
-            return .driveRefused(refusal)
-        }
-        guard found.item != nil, found.isPresent else { return .driveRefused(.noSuchItem) }
+    package func apply(to tree: DriveTree) throws -> Outcome {
+        let found = try tree.view.require(self.path, for: self.subject, as: .editor).path
         let locks = tree.locks.view
         switch self.request {
         case .new(let token, let terms):
             let others =
                 try terms.isDeep ? locks.coveringOrBelow(found.items) : locks.covering(found.items)
             guard others.allSatisfy({ $0.terms.isShared && terms.isShared }) else {
-                return .driveRefused(.locked)
+                throw DriveRefusal.locked
             }
             return try self.grant(token, terms, on: found.items, in: tree)
         case .refresh:
             guard let lock = try locks.covering(found.items).first(where: self.subject.holds) else {
-                return .driveRefused(.noSuchLock)
+                throw DriveRefusal.noSuchLock
             }
             return try self.grant(lock.token, lock.terms, on: found.items(through: lock), in: tree)
         }
@@ -67,9 +61,9 @@ import Wire
 
     private func grant(
         _ token: LockToken, _ terms: Lock.Terms, on items: [Item], in tree: DriveTree
-    ) throws(StoreError) -> Outcome {
+    ) throws -> Outcome {
         guard let item = items.last, let basis = try tree.locks.basis(of: self.subject, on: items)
-        else { return .driveRefused(.forbidden) }
+        else { throw DriveRefusal.forbidden }
         let lifetime = Duration.seconds(Int64(min(self.seconds, CatalogLimits.lockSeconds)))
         let lock = Lock(
             token: token, item: item.number, holder: self.subject.user, terms: terms,

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Returns the locks that cover an item or are on its descendants.
-@Wire package struct LocksQuery: Query {
+@Wire package struct LocksQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 200, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -22,24 +22,16 @@ import Wire
         self.now = now
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FoundLocks> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(self.path)
-        guard let item = found.item, found.isPresent,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
-        else { return .absent }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> FoundLocks {
+        let target = try drive.require(self.path, for: self.subject)
         let locks = try LockView(view, self.drive, drive.row(), at: self.now)
-        return .found(
-            FoundLocks(
-                place: LocatedItem(item, in: found.folders, for: access),
-                covering: try locks.covering(found.items),
-                below: try locks.rows(below: found.items).flatMap(\.locks)
-                    .filter { $0.item != item.number },
-                allowsChanging: try locks.allowsChanging(found.items, by: self.subject),
-                allowsRemoving: try locks.allowsRemoving(found.items, by: self.subject)))
+        return FoundLocks(
+            place: target.located,
+            covering: try locks.covering(target.path.items),
+            below: try locks.rows(below: target.path.items).flatMap(\.locks)
+                .filter { $0.item != target.item.number },
+            allowsChanging: try locks.allowsChanging(target.path.items, by: self.subject),
+            allowsRemoving: try locks.allowsRemoving(target.path.items, by: self.subject))
     }
 }
 

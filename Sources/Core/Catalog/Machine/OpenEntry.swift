@@ -241,7 +241,7 @@ package final class OpenEntry {
     }
 
     private func finishTrees(unless command: any Command) throws(StoreError) {
-        guard !self.trees.isEmpty, !(command is any DriveCommand) else { return }
+        guard !self.trees.isEmpty, !(command is any ItemCommand) else { return }
         try self.finishTrees()
     }
 

@@ -5,7 +5,7 @@ import Wire
 /// Returns one page of what a `RewindPlan` needs to know about a folder: its subfolders, the files
 /// that have changed since a time, and the tombstones since then. It covers the trash too, and
 /// omits history that is hidden from the subject.
-@Wire package struct HistoryQuery: Query {
+@Wire package struct HistoryQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 136, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -28,32 +28,28 @@ import Wire
         self.start = start
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<HistoryPage> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner(), let row = try drive.row() else { return .noSuchBucket }
-        let found = try drive.find(ItemPath(from: self.folder))
-        guard let folder = found.item, folder.isFolder, found.isPresent,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
-        else { return .absent }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> HistoryPage {
+        guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }
+        let target = try drive.require(ItemPath(from: self.folder), for: self.subject)
+        let access = target.access
+        guard target.item.isFolder else { throw DriveRefusal.noSuchItem }
         // Only change numbers are compared from here on, so a rewind reaches a state that existed.
         let first = try ChangeTimeRows.entry(after: self.time, in: drive) ?? .max
         let now = try view.clock().time
-        let starts = [folder.created, access.since?.time ?? folder.created]
+        let starts = [target.item.created, access.since?.time ?? target.item.created]
         var page = HistoryPage(
-            folder: LocatedItem(folder, in: found.folders, for: access),
+            folder: target.located,
             earliest: starts.filter { $0 <= now }.max() ?? self.time,
             freeBytes: row.quotaBytes.map { $0 - min($0, row.historyBytes) } ?? .max,
             firstUndone: first,
-            isTooEarly: first <= folder.createdChange.entry
+            isTooEarly: first <= target.item.createdChange.entry
                 || first < access.since?.change.entry ?? 0)
         var walk = try HistoryWalk(self, in: drive, with: access)
         while !walk.levels.isEmpty, !walk.budget.isSpent {
             try walk.step(into: &page)
         }
         page.next = walk.levels.map(\.position)
-        return .found(page)
+        return page
     }
 
 }

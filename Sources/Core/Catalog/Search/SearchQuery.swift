@@ -40,13 +40,12 @@ import Wire
     func answer(
         from view: CatalogView, using cache: inout SearchCache
     ) throws(StoreError) -> QueryResult<SearchPage> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
+        guard let drive = try view.drive(self.drive).opened() else { return .noSuchBucket }
         var readable: [ItemNumber: ItemAccess] = [:]
         for top in self.tops {
             let found = try drive.find(ItemPath(from: top))
             guard found.item != nil, found.isPresent else { continue }
-            readable[top] = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
+            readable[top] = try drive.access(of: self.subject, to: found.items)
         }
         guard !readable.isEmpty else { return .absent }
 

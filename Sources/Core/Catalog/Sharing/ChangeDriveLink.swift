@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Changes the settings of a shared link. Its URL stays the same.
-@Wire package struct ChangeDriveLink: DriveCommand {
+@Wire package struct ChangeDriveLink: ItemCommand {
     package static let rules = CommandRules(tag: 84, scope: .dataGroups, proposer: .edge)
 
     package let token: TokenHash
@@ -22,33 +22,26 @@ import Wire
         self.changes = changes
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let entry = tree.entry
         let key = CatalogKeys.driveLink(self.token, in: self.drive.slot)
         guard var link = try entry.view.row(CatalogFamilies.rows, key, as: DriveLink.self),
             link.item.drive == self.drive
-        else { return .driveRefused(.noSuchItem) }
-        let found = try tree.view.find(ItemPath(from: link.item.number))
-        if let refusal = try tree.refusal(of: self.subject, as: .manager, on: found.items) {
-            return .driveRefused(refusal)
-        }
-        guard let item = found.item else { return .driveRefused(.noSuchItem) }
-        guard item.isFolder || self.changes.role != .uploader else {
-            return .driveRefused(.wrongKind)
+        else { throw DriveRefusal.noSuchItem }
+        let target = try tree.view.require(
+            ItemPath(from: link.item.number), for: self.subject, as: .manager, trash: .included)
+        guard target.item.isFolder || self.changes.role != .uploader else {
+            throw DriveRefusal.wrongKind
         }
         let before = link
         link.change(self.changes, now: entry.now)
         guard link != before else {
-            return try tree.report(item, in: found.folders, for: self.subject, as: nil)
+            return try tree.report(target, as: nil)
         }
         try entry.slotRows.set(DriveLinkRows.self, key, to: link.encoded)
         entry.invalidateAccess(to: self.drive)
         return try tree.report(
-            item, in: found.folders, for: self.subject, as: .linkChanged,
+            target, as: .linkChanged,
             AuditDetails(of: link, after: before))
     }
 }

@@ -92,7 +92,7 @@ enum DriveLinkRows: SlotRowKind {
 }
 
 /// Creates a shared link to an item.
-@Wire package struct CreateDriveLink: DriveCommand {
+@Wire package struct CreateDriveLink: ItemCommand {
     package static let rules = CommandRules(
         tag: 75, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -125,23 +125,15 @@ enum DriveLinkRows: SlotRowKind {
         self.password = password
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
-        let found = try tree.view.find(self.path)
-        if let refusal = try tree.refusal(of: self.subject, as: .manager, on: found.items) {
-            return .driveRefused(refusal)
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let entry = tree.entry
+        let target = try tree.view.require(self.path, for: self.subject, as: .manager)
+        guard target.item.isFolder || self.terms.role != .uploader else {
+            throw DriveRefusal.wrongKind
         }
-        guard let item = found.item, found.isPresent else { return .driveRefused(.noSuchItem) }
-        guard item.isFolder || self.terms.role != .uploader else {
-            return .driveRefused(.wrongKind)
-        }
-        let place = DriveItem(item.number, in: self.drive)
+        let place = DriveItem(target.item.number, in: self.drive)
         guard try entry.view.links(to: place).count < CatalogLimits.linksPerItem else {
-            return .driveRefused(.limitReached)
+            throw DriveRefusal.limitReached
         }
         // A link never grants more access than its creator has.
         var link = DriveLink(
@@ -156,7 +148,7 @@ enum DriveLinkRows: SlotRowKind {
             DriveLinkRows.self, CatalogKeys.driveLink(self.token, in: self.drive.slot),
             to: link.encoded)
         return try tree.report(
-            item, in: found.folders, for: self.subject, as: .linkCreated,
+            target, as: .linkCreated,
             AuditDetails(of: link, after: nil))
     }
 }
@@ -184,7 +176,7 @@ enum DriveLinkRows: SlotRowKind {
 
     package var slot: Slot? { self.drive.slot }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchLink }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchLink }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = CatalogKeys.driveLink(self.token, in: self.drive.slot)
@@ -207,9 +199,7 @@ enum DriveLinkRows: SlotRowKind {
         _ link: DriveLink, to items: [Item], _ entry: OpenEntry
     ) throws(StoreError) -> Bool {
         if link.creator == self.subject.user, self.subject.scope == nil { return true }
-        let drive = entry.view.drive(self.drive)
-        guard let owner = try drive.owner() else { return false }
-        let access = try drive.access(of: self.subject, to: items, ownedBy: owner)
+        let access = try entry.view.drive(self.drive).access(of: self.subject, to: items)
         return access?.role == .manager
     }
 }

@@ -23,7 +23,7 @@ import Wire
 }
 
 /// Returns the shared links to an item.
-@Wire package struct DriveLinksQuery: Query {
+@Wire package struct DriveLinksQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 74, mayAnswerFromMemory: false)
 
     package let path: ItemPath
@@ -37,22 +37,14 @@ import Wire
         self.subject = subject.subject
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[DriveLink]> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(self.path)
-        guard let item = found.item,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
-            access.role >= .manager
-        else { return .absent }
-        return .found(try view.links(to: DriveItem(item.number, in: self.drive)))
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> [DriveLink] {
+        let target = try drive.require(self.path, for: self.subject, as: .manager, trash: .included)
+        return try view.links(to: DriveItem(target.item.number, in: self.drive))
     }
 }
 
 /// Returns one page of the shared links to any item of a drive.
-@Wire package struct AllDriveLinksQuery: PagedQuery {
+@Wire package struct AllDriveLinksQuery: SubjectQuery, PagedQuery {
     package static let rules = QueryRules(tag: 89, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -65,22 +57,13 @@ import Wire
         self.subject = subject.subject
     }
 
-    package var slot: Slot? { self.drive.slot }
-
     package func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<Page<DriveLink, KeySuffix>> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner(), let root = try drive.item(.root) else {
-            return .noSuchBucket
-        }
-        guard let access = try drive.access(of: self.subject, to: [root], ownedBy: owner),
-            access.role >= .manager
-        else { return .absent }
+        in drive: DriveView, from view: CatalogView
+    ) throws -> Page<DriveLink, KeySuffix> {
+        _ = try drive.require(ItemPath(), for: self.subject, as: .manager)
         let budget = PageBudget(CatalogLimits.listPage, in: view)
-        return .found(
-            try budget.page(at: CatalogKeys.links(in: self.drive), after: self.after?.bytes) {
-                (row) throws(StoreError) in try view.link(indexedAs: row.key, in: self.drive)
-            })
+        return try budget.page(at: CatalogKeys.links(in: self.drive), after: self.after?.bytes) {
+            (row) throws(StoreError) in try view.link(indexedAs: row.key, in: self.drive)
+        }
     }
 }

@@ -4,7 +4,7 @@ import Wire
 
 /// Returns one page of the grants on an item and its visible ancestors, from the top down, or,
 /// without a path, of all grants in the drive.
-@Wire package struct GrantsQuery: PagedQuery {
+@Wire package struct GrantsQuery: SubjectQuery, PagedQuery {
     package static let rules = QueryRules(tag: 72, mayAnswerFromMemory: false)
 
     package let drive: BucketName
@@ -19,22 +19,15 @@ import Wire
         self.path = path
     }
 
-    package var slot: Slot? { self.drive.slot }
-
     package func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<Page<ItemGrant, KeySuffix>> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(self.path ?? ItemPath())
-        guard found.item != nil,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
-            access.role >= .manager
-        else { return .absent }
+        in drive: DriveView, from view: CatalogView
+    ) throws -> Page<ItemGrant, KeySuffix> {
+        let target = try drive.require(
+            self.path ?? ItemPath(), for: self.subject, as: .manager, trash: .included)
         let prefixes =
             self.path == nil
             ? [CatalogKeys.grants(in: self.drive)]
-            : found.items.drop { $0.number != access.top }.map {
+            : target.path.items.drop { $0.number != target.access.top }.map {
                 CatalogKeys.grants(on: $0.number, in: self.drive)
             }
         var budget = PageBudget(CatalogLimits.listPage, in: view)
@@ -44,12 +37,13 @@ import Wire
         for (index, prefix) in zip(UInt8(0)..., prefixes) where index >= start.first ?? 0 {
             let rows = view.scan(prefix, after: index == start.first ? prefix + start[1...] : nil)
             while let row = try rows.next() {
-                guard !budget.isSpent else { return .found(page) }
-                budget.step(adding: try Self.grant(row, in: drive, for: access), to: &page.items)
+                guard !budget.isSpent else { return page }
+                budget.step(
+                    adding: try Self.grant(row, in: drive, for: target.access), to: &page.items)
                 page.next = KeySuffix([index] + row.key[prefix.count...])
             }
         }
-        return .found(Page(page.items))
+        return Page(page.items)
     }
 
     private static func grant(

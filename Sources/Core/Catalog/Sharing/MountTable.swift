@@ -77,7 +77,7 @@ enum MountRows: SlotRowKind {
     private var user: UserName { self.subject.user }
     package var slot: Slot? { self.user.slot }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.view.mounts(of: self.user).revision == self.known else {

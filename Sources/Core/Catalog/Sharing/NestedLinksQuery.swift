@@ -4,7 +4,7 @@ import Wire
 
 /// Returns one page of the links to an item and its descendants, which a move to another drive
 /// would revoke. Editors may perform such a move, but only see the number of links.
-@Wire package struct NestedLinksQuery: Query {
+@Wire package struct NestedLinksQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 221, mayAnswerFromMemory: false)
 
     package let item: DriveItem
@@ -18,19 +18,14 @@ import Wire
         self.start = start
     }
 
-    package var slot: Slot? { self.item.drive.slot }
+    package var drive: BucketName { self.item.drive }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<NestedLinks> {
-        let drive = view.drive(self.item.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(ItemPath(from: self.item.number))
-        guard let item = found.item, found.isPresent,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
-            access.role >= .editor
-        else { return .absent }
-        let page = try drive.links(below: item, from: self.start)
-        let visible = access.role >= .manager ? page : Page(next: page.next)
-        return .found(NestedLinks(count: UInt32(page.count), links: visible))
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> NestedLinks {
+        let target = try drive.require(
+            ItemPath(from: self.item.number), for: self.subject, as: .editor)
+        let page = try drive.links(below: target.item, from: self.start)
+        let visible = target.access.role >= .manager ? page : Page(next: page.next)
+        return NestedLinks(count: UInt32(page.count), links: visible)
     }
 }
 

@@ -71,7 +71,7 @@ import Wire
     private var user: UserName { self.subject.user }
     package var slot: Slot? { (self.team ?? self.user).slot }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = CatalogKeys.share(of: self.item, with: self.team ?? self.user)

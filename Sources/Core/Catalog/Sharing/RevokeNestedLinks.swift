@@ -6,7 +6,7 @@ import Wire
 /// doesn't revive them. This is the last step of a move to another drive.
 ///
 /// Only the user who deleted the item may do this.
-@Wire package struct RevokeNestedLinks: ScopedCommand {
+@Wire package struct RevokeNestedLinks: DriveCommand {
     package static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .edge)
 
     package let item: DriveItem
@@ -26,26 +26,28 @@ import Wire
         @Tag(92) case forbidden
     }
 
-    package var slot: Slot? { self.item.drive.slot }
+    package var drive: BucketName { self.item.drive }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let drive = self.item.drive
-        guard let tree = try entry.tree(of: drive), let item = try tree.view.item(self.item.number),
+    package func apply(to tree: DriveTree) throws -> Outcome {
+        let entry = tree.entry
+        guard let item = try tree.view.item(self.item.number),
             case .deleted(_, let deleter) = item.state, deleter == self.subject.user
         else { return .forbidden }
         if self.subject.scope != nil {
             let items = try tree.view.find(ItemPath(from: item.number)).items
-            guard try tree.rights(of: self.subject, to: items) != nil else { return .forbidden }
+            guard try tree.view.rights(of: self.subject, to: items) != nil else {
+                return .forbidden
+            }
         }
         let links = try tree.view.links(below: item, from: self.start)
         try DriveLinkRows.delete(links.items, in: entry)
         if !links.isEmpty {
-            entry.invalidateAccess(to: drive)
+            entry.invalidateAccess(to: self.drive)
             try entry.audit(
                 .linkDeleted, by: self.subject, item: item.number, name: tree.title(of: item),
-                in: drive, count: UInt32(links.count))
+                in: self.drive, count: UInt32(links.count))
         }
         return .nestedLinksRevoked(next: links.next?.bytes ?? [])
     }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Grants or revokes a role on an item. The recipient's group is informed through a `ShareNotice`.
-@Wire package struct SetGrant: DriveCommand {
+@Wire package struct SetGrant: ItemCommand {
     package static let rules = CommandRules(
         tag: 71, scope: .dataGroups, proposer: .edge)
 
@@ -28,24 +28,19 @@ import Wire
         self.role = role
     }
 
-    package typealias Outcome = DriveOutcome
-
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let entry = tree.entry
         let found = try tree.view.find(self.path)
         // Any user may give up their own grant.
-        let isOwn = self.role == nil && self.recipient == self.subject.user
-        let refusal: DriveRefusal? =
-            isOwn
-            ? try tree.rights(of: self.subject, to: found.items) == nil ? .noSuchItem : nil
-            : try tree.refusal(of: self.subject, as: .manager, on: found.items)
-        if let refusal { return .driveRefused(refusal) }
-        guard let item = found.item, found.isPresent || self.role == nil else {
-            return .driveRefused(.noSuchItem)
+        if self.role != nil || self.recipient != self.subject.user {
+            try tree.view.require(.manager, of: self.subject, on: found.items)
+        } else if try tree.view.rights(of: self.subject, to: found.items) == nil {
+            throw DriveRefusal.noSuchItem
         }
-        guard self.recipient.owner != tree.owner else { return .driveRefused(.isOwner) }
+        guard let item = found.item, found.isPresent || self.role == nil else {
+            throw DriveRefusal.noSuchItem
+        }
+        guard self.recipient.owner != tree.owner else { throw DriveRefusal.isOwner }
         let before = try tree.view.grant(on: item.number, to: self.recipient)
         let expires = try self.expiry(replacing: before, on: found.items, in: tree)
         let isIgnored = self.role == nil && PlantedBug.keepRevokedGrant.isPlanted
@@ -56,7 +51,7 @@ import Wire
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
         if self.role != nil, before == nil, try self.isFull(item.number, entry) {
-            return .driveRefused(.limitReached)
+            throw DriveRefusal.limitReached
         }
         let seen = before?.role == .uploader ? nil : before
         let grant = self.role.map {

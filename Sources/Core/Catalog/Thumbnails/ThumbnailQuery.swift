@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Returns the thumbnail of a file that the subject may read.
-@Wire package struct ThumbnailQuery: Query {
+@Wire package struct ThumbnailQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 90, mayAnswerFromMemory: true)
 
     package let drive: BucketName
@@ -24,31 +24,21 @@ import Wire
         self.version = version
     }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FoundThumbnail> {
-        let drive = view.drive(self.drive)
-        guard let owner = try drive.owner() else { return .noSuchBucket }
-        let found = try drive.find(self.path)
-        guard let item = found.item,
-            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
-            found.isVisible(with: access),
-            let file = try drive.file(
-                of: item, version: self.version, for: self.subject, with: access)
-        else { return .absent }
+    package func answer(in drive: DriveView, from view: CatalogView) throws -> FoundThumbnail {
+        let target = try drive.require(self.path, for: self.subject, trash: .visible)
+        let file = try drive.requireFile(of: target, version: self.version)
         guard let row = try view.thumbnails(of: file.head.manifest, in: self.drive) else {
-            return .found(
-                .missing(try FoundObject(file.head, in: self.drive, withManifest: true, view)))
+            return .missing(try FoundObject(file.head, in: self.drive, withManifest: true, view))
         }
         guard let all = row.head,
             let chunk = try view.manifest(all.manifest, in: self.drive)?.chunks?
                 .prefix(Int(self.size.rawValue) + 1).last
-        else { return .found(.unsupported) }
+        else { return .unsupported }
         let head = ObjectHead(
             version: all.version, manifest: all.manifest, isInline: false, sealedFor: all.sealedFor,
             size: UInt64(chunk.plainLength), modified: all.modified, etag: all.etag, sha256: nil,
             checksums: [], attributes: all.attributes)
-        return .found(.stored(FoundObject(head, .chunks([chunk]))))
+        return .stored(FoundObject(head, .chunks([chunk])))
     }
 }
 

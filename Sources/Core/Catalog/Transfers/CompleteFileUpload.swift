@@ -4,7 +4,7 @@ import Wire
 
 /// Turns a `FileUpload` into a file once all its chunks have arrived. Repeating the command returns
 /// the same file.
-@Wire package struct CompleteFileUpload: DriveCommand {
+@Wire package struct CompleteFileUpload: ItemCommand {
     package static let rules = CommandRules(
         tag: 81, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -46,42 +46,33 @@ import Wire
         self.path = path
     }
 
-    package typealias Outcome = DriveOutcome
+    package func outcome(refusedFor reason: DriveRefusal) -> DriveOutcome {
+        .driveRefused(reason == .noSuchDrive ? .noSuchUpload : reason)
+    }
 
-    package var slot: Slot? { self.drive.slot }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let entry = tree.entry
         let name = UploadName(bucket: self.drive, id: self.id)
-        guard let tree = try entry.tree(of: self.drive),
-            let bucket = try entry.anyBucket(self.drive),
-            var upload = try entry.view.fileUpload(name), upload.user == self.subject.user
-        else { return .driveRefused(.noSuchUpload) }
+        guard var upload = try entry.view.fileUpload(name), upload.user == self.subject.user
+        else { throw DriveRefusal.noSuchUpload }
         if let finish = upload.finished {
             let found = try tree.view.find(ItemPath(from: finish.item))
-            guard let item = found.item else { return .driveRefused(.noSuchItem) }
+            guard let item = found.item else { throw DriveRefusal.noSuchItem }
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
         guard upload.isComplete, self.parts.sizeBytes == upload.plan.sizeBytes,
             try entry.view.progress(of: name)?.revision == self.revision
-        else { return .driveRefused(.changed) }
+        else { throw DriveRefusal.changed }
         if let declared = upload.plan.details.contentHash, declared != self.contentHash ?? declared
         {
             try entry.uploads.abort(name)
-            return .driveRefused(.contentMismatch)
+            throw DriveRefusal.contentMismatch
         }
-        let place: FoundPath
-        switch try upload.place(at: self.path, for: self.subject, in: tree) {
-        case .success(let found): place = found
-        case .failure(let reason): return .driveRefused(reason.refusal)
-        }
+        let place = try upload.place(at: self.path, for: self.subject, in: tree)
         let size = upload.plan.sizeBytes
         let replaced = place.item?.file?.head.version
         let sharedBytes = self.shared.flatMap { $0.version == replaced ? $0.count : nil } ?? 0
-        if let refusal = try tree.refusal(
-            ofSize: size, at: place, reserved: size, sharedBytes: sharedBytes)
-        {
-            return .driveRefused(refusal)
-        }
+        try tree.requireSpace(for: size, at: place, reserved: size, sharedBytes: sharedBytes)
 
         entry.put(
             CatalogFamilies.manifests, CatalogKeys.manifest(self.id.manifest, in: self.drive),
@@ -91,7 +82,7 @@ import Wire
         let file = StoredFile(
             head: ObjectHead(
                 version: entry.version, manifest: self.id.manifest, isInline: false,
-                sealedFor: bucket.version, size: size, modified: entry.now,
+                sealedFor: tree.sealedFor, size: size, modified: entry.now,
                 etag: self.etag, sha256: nil, checksums: self.checksums,
                 attributes: upload.plan.attributes),
             details: details)
@@ -101,15 +92,13 @@ import Wire
 }
 
 extension FileUpload {
-    struct Reason: Error { let refusal: DriveRefusal }
-
     /// Resolves the file's destination. Since the upload began, its folder may have been renamed or
     /// deleted, and its name may have been taken.
     ///
     /// - Parameter override: A destination that replaces the original one.
     func place(
         at override: ItemPath?, for subject: Subject, in tree: DriveTree
-    ) throws(StoreError) -> Result<FoundPath, Reason> {
+    ) throws -> FoundPath {
         var found = try tree.view.find(override ?? ItemPath(from: self.item))
         if override == nil, found.item == nil || !found.isPresent {
             let path = ItemPath(from: self.folder, self.deferredFolders + [self.name])
@@ -119,35 +108,30 @@ extension FileUpload {
                     for: path, found, createsParents: true, sentBy: subject)
             {
                 tree.skipNumbers(for: path, to: free)
-                return .success(free)
+                return free
             }
         }
         guard found.folders.allSatisfy(\.isPresent), found.folders.last?.isFolder ?? false,
             found.missing.count <= 1 + self.deferredFolders.count
-        else { return .failure(Reason(refusal: .folderGone)) }
+        else { throw DriveRefusal.folderGone }
         if try tree.isUploader(subject, in: found.folders) {
-            return .success(
-                try found.item.map { (item) throws(StoreError) in
-                    try tree.place(beside: found, item.name)
-                } ?? found)
+            return try found.item.map { try tree.place(beside: found, $0.name) } ?? found
         }
-        if let refusal = try tree.refusal(of: subject, as: .editor, on: found.items) {
-            return .failure(Reason(refusal: refusal))
-        }
+        try tree.view.require(.editor, of: subject, on: found.items)
         if override == nil, self.plan.forbids(replacing: found.item) {
-            return .failure(Reason(refusal: .changed))
+            throw DriveRefusal.changed
         }
-        guard let item = found.item else { return .success(found) }
+        guard let item = found.item else { return found }
         let isExpected = override != nil || item.number == self.item
         if !item.isFolder, isExpected, self.plan.precondition.holds(for: item) {
-            return .success(found)
+            return found
         }
         // If another file has taken the name, keep both, unless the client's precondition forbids
         // it.
         let isBeside = !isExpected && self.plan.precondition.holds(for: item)
         guard self.plan.keepsBoth || isBeside else {
-            return .failure(Reason(refusal: item.isFolder ? .wrongKind : .changed))
+            throw item.isFolder ? DriveRefusal.wrongKind : .changed
         }
-        return .success(try tree.place(beside: found, item.name))
+        return try tree.place(beside: found, item.name)
     }
 }

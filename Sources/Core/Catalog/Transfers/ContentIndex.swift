@@ -38,7 +38,7 @@ enum ContentIndex {
             }
             let number = ItemNumber(atEndOf: key)
             let found = try tree.view.find(ItemPath(from: number))
-            guard try tree.access(of: subject, to: found.items) != nil else { continue }
+            guard try tree.view.access(of: subject, to: found.items) != nil else { continue }
             visibleCount += 1
             if found.isPresent, let file = found.item?.file, file.details.contentHash == hash,
                 file.head.size == sizeBytes

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Returns one page of the unfinished file uploads in a drive.
-@Wire package struct FileUploadsQuery: PagedQuery {
+@Wire package struct FileUploadsQuery: SubjectQuery, PagedQuery {
     package static let rules = QueryRules(tag: 76, mayAnswerFromMemory: false)
 
     /// The user whose uploads to return, or `nil` for all users. The caller must show those only to
@@ -12,20 +12,16 @@ import Wire
     @Label("in") package let drive: BucketName
     package var after: KeySuffix?
 
-    package var slot: Slot? { self.drive.slot }
-
     package func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<Page<FileUpload, KeySuffix>> {
-        guard try view.drive(self.drive).owner() != nil else { return .noSuchBucket }
+        in drive: DriveView, from view: CatalogView
+    ) throws -> Page<FileUpload, KeySuffix> {
         let budget = PageBudget(CatalogLimits.listPage, in: view)
-        return .found(
-            try budget.page(at: CatalogKeys.uploads(of: self.drive), after: self.after?.bytes) {
-                (row) throws(StoreError) in
-                let name = UploadName(bucket: self.drive, id: try row.decoded(as: Upload.self).id)
-                let upload = try view.fileUpload(name)
-                return self.user == nil || upload?.user == self.user ? upload : nil
-            })
+        return try budget.page(at: CatalogKeys.uploads(of: self.drive), after: self.after?.bytes) {
+            (row) throws(StoreError) in
+            let name = UploadName(bucket: self.drive, id: try row.decoded(as: Upload.self).id)
+            let upload = try view.fileUpload(name)
+            return self.user == nil || upload?.user == self.user ? upload : nil
+        }
     }
 }
 

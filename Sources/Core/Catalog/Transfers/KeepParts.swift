@@ -6,7 +6,7 @@ import Wire
 ///
 /// The edge has taken the chunks from the base's manifest. A part that can't be stored is skipped,
 /// and the returned upload lists it as missing.
-@Wire package struct KeepParts: ScopedCommand {
+@Wire package struct KeepParts: DriveCommand {
     package static let rules = CommandRules(
         tag: 226, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -42,20 +42,18 @@ import Wire
         return chunkCount <= Self.maxChunks
     }
 
-    package var slot: Slot? { self.upload.bucket.slot }
+    package var drive: BucketName { self.upload.bucket }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome {
+        .driveRefused(reason == .noSuchDrive ? .noSuchUpload : reason)
+    }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.upload.bucket),
-            let upload = try entry.view.fileUpload(self.upload), upload.user == self.subject.user
-        else { return .driveRefused(.noSuchUpload) }
-        let found = try tree.view.find(ItemPath(from: self.base.item))
-        guard let item = found.item, found.isPresent,
-            let access = try tree.access(of: self.subject, to: found.items),
-            try tree.view.file(
-                of: item, version: self.base.version, for: self.subject, with: access) != nil
-        else { return .driveRefused(.noSuchItem) }
+    package func apply(to tree: DriveTree) throws -> Outcome {
+        let entry = tree.entry
+        guard let upload = try entry.view.fileUpload(self.upload), upload.user == self.subject.user
+        else { throw DriveRefusal.noSuchUpload }
+        let base = try tree.view.require(ItemPath(from: self.base.item), for: self.subject)
+        _ = try tree.view.requireFile(of: base, version: self.base.version)
         for part in self.parts
         where !upload.received.contains(part.number)
             && part.size == upload.plan.size(of: part.number)

@@ -4,7 +4,7 @@ import Wire
 
 /// Starts a resumable `FileUpload`, or returns an unfinished one with the same destination and
 /// fingerprint. If the `ContentIndex` has the content, the upload is finished at once.
-@Wire package struct OpenFileUpload: SubjectCommand {
+@Wire package struct OpenFileUpload: DriveCommand, SubjectCommand {
     package static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .edge, grows: true)
 
@@ -32,19 +32,16 @@ import Wire
         @Tag(85) case driveRefused(DriveRefusal)
     }
 
-    package var slot: Slot? { self.drive.slot }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
-
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
-        let outcome = try self.open(in: tree)
-        guard case .fileUploadOpened(var upload) = outcome else { return outcome }
-        try self.finishIfKnown(&upload, in: tree)
+    package func apply(to tree: DriveTree) throws -> Outcome {
+        var upload = try self.open(in: tree)
+        // If the file can't be stored yet, the upload stays open.
+        try DriveRefusal.catching(as: { _ in }) { try self.finishIfKnown(&upload, in: tree) }
         return .fileUploadOpened(upload)
     }
 
-    private func open(in tree: DriveTree) throws(StoreError) -> Outcome {
+    private func open(in tree: DriveTree) throws -> FileUpload {
         var found = try tree.view.find(self.path)
         var later: [ItemName] = []
         let free = try tree.uploaderDestination(
@@ -57,36 +54,30 @@ import Wire
                 folders: Array(found.folders[...top]), item: nil, missing: self.path.names.suffix(1)
             )
             later = self.path.names.dropLast()
-        } else if let refusal = try self.refusal(for: found, in: tree) {
-            return .driveRefused(refusal)
+        } else {
+            try self.check(found, in: tree)
         }
         guard let parent = found.folders.last, let name = found.item?.name ?? found.missing.last
-        else { return .driveRefused(.isRoot) }
-        guard self.plan.attributes.fitsDrive else { return .driveRefused(.mediaTypeTooLong) }
+        else { throw DriveRefusal.isRoot }
+        guard self.plan.attributes.fitsDrive else { throw DriveRefusal.mediaTypeTooLong }
         let all = try tree.entry.view.fileUploads(in: self.drive) { _ in true }
         let known = all.first {
             $0.isSame(as: self.plan, to: name, in: parent.number, by: self.subject.user)
                 && $0.deferredFolders == later && found.missing.count <= 1
         }
         // A resumed upload has its quota already.
-        if let known { return .fileUploadOpened(try self.resume(known, at: found, in: tree)) }
+        if let known { return try self.resume(known, at: found, in: tree) }
         // How much the upload shares with its base is known only on completion.
-        if let refusal = try tree.refusal(
-            ofSize: self.plan.sizeBytes, at: found, sharedBytes: self.base == nil ? 0 : .max)
-        {
-            return .driveRefused(refusal)
-        }
+        try tree.requireSpace(
+            for: self.plan.sizeBytes, at: found, sharedBytes: self.base == nil ? 0 : .max)
         guard try self.fitsBesideOtherUploads(in: tree) else {
-            return .driveRefused(.quotaExceeded)
+            throw DriveRefusal.quotaExceeded
         }
         guard all.count < CatalogLimits.fileUploadsPerDrive,
             free == nil || all.count(where: { $0.user == self.subject.user }) < Self.maxPerUploader
-        else { return .driveRefused(.limitReached) }
+        else { throw DriveRefusal.limitReached }
 
         let entry = tree.entry
-        guard let bucket = try entry.anyBucket(self.drive) else {
-            return .driveRefused(.noSuchDrive)
-        }
         let folders = try tree.createFolders(
             found.missing.dropLast(), in: found.folders, by: self.subject.user)
         let target = self.plan.target(given: found.item)
@@ -97,13 +88,13 @@ import Wire
             plan: self.plan, base: self.base, opened: entry.now)
         try entry.uploads.open(
             Upload(
-                id: upload.id, key: Self.key, sealedFor: bucket.version, opened: entry.now,
+                id: upload.id, key: Self.key, sealedFor: tree.sealedFor, opened: entry.now,
                 attributes: self.plan.attributes, checksum: nil, isImplicit: false),
             // An uploader may be anonymous, so only the chunks that they send count against the
             // quota.
             in: self.drive, reservedBytes: free == nil ? self.plan.sizeBytes : 0)
         try entry.uploads.set(upload, UploadName(bucket: self.drive, id: upload.id))
-        return .fileUploadOpened(upload)
+        return upload
     }
 
     /// Returns whether the unfinished uploads, with this one, stay within the quota. The check of
@@ -137,19 +128,16 @@ import Wire
 
     /// Finishes the upload with the content of a file that the subject may read, if there is one.
     /// Attributes and details are the upload's own.
-    private func finishIfKnown(_ upload: inout FileUpload, in tree: DriveTree) throws(StoreError) {
+    private func finishIfKnown(_ upload: inout FileUpload, in tree: DriveTree) throws {
         let (entry, size) = (tree.entry, self.plan.sizeBytes)
         guard let hash = self.plan.details.contentHash,
             let known = try ContentIndex.file(
-                withHash: hash, sizeBytes: size, for: self.subject, in: tree),
-            case .success(let place) = try upload.place(at: nil, for: self.subject, in: tree)
+                withHash: hash, sizeBytes: size, for: self.subject, in: tree)
         else { return }
+        let place = try upload.place(at: nil, for: self.subject, in: tree)
         let sharedBytes = place.item?.file?.head.manifest == known.head.manifest ? size : 0
         let held = try entry.view.heldBytes(of: UploadName(bucket: self.drive, id: upload.id))
-        guard
-            try tree.refusal(ofSize: size, at: place, reserved: held, sharedBytes: sharedBytes)
-                == nil
-        else { return }
+        try tree.requireSpace(for: size, at: place, reserved: held, sharedBytes: sharedBytes)
         entry.manifests.queueForSweep(upload.received, of: upload.id.manifest, in: self.drive)
         try entry.manifests.retain(known.head.manifest, in: self.drive)
         let head = known.head.copied(as: entry.version, at: entry.now, self.plan.attributes)
@@ -169,21 +157,14 @@ import Wire
     /// The maximum number of unfinished uploads per uploader and drive.
     private static let maxPerUploader = 100
 
-    private func refusal(
-        for found: FoundPath, in tree: DriveTree
-    ) throws(StoreError) -> DriveRefusal? {
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
-            return refusal
-        }
+    private func check(_ found: FoundPath, in tree: DriveTree) throws {
+        try tree.view.require(.editor, of: self.subject, on: found.items)
         // Completion checks locks again, but the chunks shouldn't be sent in vain.
         let changed = self.plan.keepsBoth ? found.folders : found.items
-        guard try tree.locks.view.allowsChanging(changed, by: self.subject) else { return .locked }
-        if let item = found.item {
-            guard found.isPresent else { return .noSuchItem }
-            if item.isFolder { return .wrongKind }
-        } else if let refusal = found.refusalToCreate(createsParents: self.createsParents) {
-            return refusal
+        guard try tree.locks.view.allowsChanging(changed, by: self.subject) else {
+            throw DriveRefusal.locked
         }
-        return self.plan.forbids(replacing: found.item) ? .changed : nil
+        try found.requireStorable(if: .none, createsParents: self.createsParents)
+        if self.plan.forbids(replacing: found.item) { throw DriveRefusal.changed }
     }
 }

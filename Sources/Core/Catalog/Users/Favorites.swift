@@ -68,7 +68,7 @@ enum FavoriteRows: SlotRowKind {
     private var user: UserName { self.subject.user }
     package var slot: Slot? { self.user.slot }
 
-    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var favorites = try FavoriteRows.favorites(of: self.user, in: entry.view)
