@@ -113,6 +113,7 @@ let all: [Target] = [
     module("Sources/Base/Telemetry", "Primitives"),
     module("Sources/Base/Wire", "Primitives"),
 
+    module("Sources/Core/APIDocuments", "Formats Primitives"),
     module("Sources/Core/CachePolicy", "Primitives Wire"),
     module("Sources/Core/Catalog", "OrderedStorage Placement Primitives Signing Wire"),
     module("Sources/Core/ChunkProtocol", "Placement Primitives Wire"),
@@ -178,8 +179,9 @@ let all: [Target] = [
     module(
         "Sources/Edge/FilesAPI",
         """
-        Catalog ClusterClient Compression Cryptography Delta DriveAccess Formats Gateway HTTPSyntax
-        HTTPTransport Health IORuntime ObjectAccess Placement Primitives Signing Wire
+        APIDocuments Catalog ClusterClient Compression Cryptography Delta DriveAccess Formats
+        Gateway HTTPSyntax HTTPTransport Health IORuntime ObjectAccess Placement Primitives Signing
+        Wire
         """),
     module(
         "Sources/Edge/Gateway",
@@ -321,6 +323,7 @@ let all: [Target] = [
     tests("Tests/Base/PrimitivesTests", "Primitives"),
     tests("Tests/Base/TelemetryTests", "Primitives Telemetry"),
     tests("Tests/Base/WireTests", "Primitives Wire"),
+    tests("Tests/Core/APIDocumentsTests", "APIDocuments Formats TestSupport"),
     tests("Tests/Core/CachePolicyTests", "CachePolicy Primitives Wire"),
     tests(
         "Tests/Core/CatalogTests",

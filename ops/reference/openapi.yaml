@@ -81,7 +81,13 @@ paths:
                         created_at: {type: string, format: date-time}
                         expires_at: {type: string, format: date-time}
                         last_used_at: {type: string, format: date-time, description: Accurate to one hour}
-                        scope: {$ref: "#/components/schemas/Scope"}
+                        scope:
+                          type: object
+                          nullable: true
+                          required: [role, folder]
+                          properties:
+                            role: {$ref: "#/components/schemas/Role"}
+                            folder: {type: string, nullable: true}
                         current: {type: boolean, description: Whether the request was sent with it}
         default: {$ref: "#/components/responses/Problem"}
   /v1/sessions/{id}:
@@ -443,7 +449,8 @@ paths:
         "200":
           description: The policy
           content:
-            application/json: {schema: {$ref: "#/components/schemas/Policy"}}
+            application/json:
+              schema: {required: [directory, require_two_factor], allOf: [{$ref: "#/components/schemas/Policy"}]}
         default: {$ref: "#/components/responses/Problem"}
     patch:
       summary: Change the rules for all accounts. Administrators only. Sensitive
@@ -839,19 +846,20 @@ paths:
                   results:
                     type: array
                     items:
-                      type: object
-                      properties:
-                        file:
-                          description: "The item's new state. After `put`, it may lack path, owner, status, created_at, mime_type and role"
-                          allOf: [{$ref: "#/components/schemas/Entry"}]
-                        deleted_at: {type: string, format: date-time, description: Set if the item is now in the trash}
-                        problem: {$ref: "#/components/schemas/Problem"}
+                      anyOf:
+                        - type: object
+                          properties:
+                            file:
+                              description: "The item's new state. After `put`, it may lack path, owner, status, created_at, mime_type and role"
+                              allOf: [{$ref: "#/components/schemas/Entry"}]
+                            deleted_at: {type: string, format: date-time, description: Set if the item is now in the trash}
+                        - {$ref: "#/components/schemas/Failure"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/fetch:
     post:
       summary: Download many files of one drive, or byte ranges of them, in one request
       description: >
-        For each file in order, the response has a line of JSON with `version_id`, `size` and `length`, followed by
+        For each file in order, the response has a line of JSON (see the schema `Fetched`), followed by
         `length` bytes: the file, or its ranges without separators. If a file can't be read, its line has only a
         `problem`. The connection is closed early if access to a file ends while it is being sent.
       requestBody:
@@ -943,18 +951,20 @@ paths:
                   files:
                     type: array
                     items:
-                      type: object
-                      properties:
-                        url: {type: string}
-                        origin_url: {type: string, description: The same URL at this edge}
-                        expires_at: {type: string, format: date-time}
-                        id: {type: string}
-                        version_id: {type: string}
-                        size: {$ref: "#/components/schemas/Size"}
-                        executable: {type: boolean}
-                        content_hash: {type: string, nullable: true, description: Null for old versions and thumbnails}
-                        sha256: {type: string, nullable: true, description: "The SHA-256 of the whole file, if it is known"}
-                        problem: {$ref: "#/components/schemas/Problem"}
+                      anyOf:
+                        - type: object
+                          required: [url, origin_url, expires_at, id, version_id, size, executable, content_hash, sha256]
+                          properties:
+                            url: {type: string}
+                            origin_url: {type: string, description: The same URL at this edge}
+                            expires_at: {type: string, format: date-time}
+                            id: {type: string}
+                            version_id: {type: string}
+                            size: {$ref: "#/components/schemas/Size"}
+                            executable: {type: boolean}
+                            content_hash: {type: string, nullable: true, description: Null for old versions and thumbnails}
+                            sha256: {type: string, nullable: true, description: "The SHA-256 of the whole file, if it is known"}
+                        - {$ref: "#/components/schemas/Failure"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/children:
     get:
@@ -1073,7 +1083,7 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [version_id, size, uploaded_by, uploaded_at, replaced_at]
+                      required: [version_id, size, content_hash, uploaded_by, uploaded_at, replaced_at]
                       properties:
                         version_id: {type: string}
                         size: {$ref: "#/components/schemas/Size"}
@@ -2434,7 +2444,7 @@ components:
             properties:
               token: {type: string}
               id: {type: string}
-              user: {type: object}
+              user: {type: object, required: [username], properties: {username: {type: string}}}
     Grants:
       description: The grants
       content:
@@ -2476,6 +2486,18 @@ components:
         detail: {type: string}
         field: {type: string, description: "The parameter, header or member that is invalid"}
         request_id: {type: string}
+    Failure:
+      type: object
+      required: [problem]
+      properties:
+        problem: {$ref: "#/components/schemas/Problem"}
+    Fetched:
+      type: object
+      required: [version_id, size, length]
+      properties:
+        version_id: {type: string}
+        size: {$ref: "#/components/schemas/Size"}
+        length: {$ref: "#/components/schemas/Size"}
     Size:
       oneOf:
         - {type: integer, minimum: 0}
@@ -2486,7 +2508,7 @@ components:
       description: An uploader can add files to a folder, but can't see its contents
     Grant:
       type: object
-      required: [username, role, granted_by, granted_at, through]
+      required: [username, display_name, role, granted_by, granted_at, expires_at, through]
       properties:
         username: {type: string}
         display_name: {type: string, nullable: true, description: Null in /v1/shares/by-me}
@@ -2504,7 +2526,7 @@ components:
         path: {type: string}
     LinkSettings:
       type: object
-      required: [id, label, created_by, created_at, expires_at, password, role, downloads, max_downloads]
+      required: [id, label, title, created_by, created_at, expires_at, password, role, downloads, max_downloads]
       properties:
         id: {type: string}
         label: {type: string, description: Visible only to managers}
@@ -2513,7 +2535,7 @@ components:
         created_at: {type: string, format: date-time}
         expires_at: {type: string, format: date-time, nullable: true}
         password: {type: boolean, description: Whether the link requires a password}
-        role: {$ref: "#/components/schemas/LinkRole"}
+        role: {type: string, enum: [uploader, viewer, editor]}
         downloads:
           type: integer
           description: The number of downloads. They are counted only if max_downloads is set
@@ -2566,7 +2588,8 @@ components:
               role: {$ref: "#/components/schemas/Role"}
     Upload:
       type: object
-      required: [id, file_id, name, parent_id, size, chunk_size, chunk_count, received, status, created_at]
+      required:
+        [id, username, file_id, name, parent_id, size, chunk_size, chunk_count, received, status, created_at, modified_at]
       properties:
         id: {type: string}
         username: {type: string, description: The user who is uploading}
@@ -2583,7 +2606,7 @@ components:
     Job:
       type: object
       required:
-        [id, status, kind, name, source_id, parent_id, file_id, detail, items, total_items, bytes, total_bytes,
+        [id, status, kind, undo_to, name, source_id, parent_id, file_id, detail, items, total_items, bytes, total_bytes,
          created_at, updated_at]
       properties:
         id: {type: string}
@@ -2622,7 +2645,7 @@ components:
         lifetime_seconds: {type: integer}
     User:
       type: object
-      required: [username, display_name, email, administrator, disabled, created_at]
+      required: [username, display_name, email, email_confirmed, administrator, disabled, may_create_buckets, created_at]
       properties:
         username: {type: string}
         display_name: {type: string}
@@ -2694,7 +2717,9 @@ components:
         uncounted_groups: {type: integer, description: The number of metadata groups that didn't report}
     Drive:
       type: object
-      required: [name, id, role, quota_bytes, file_bytes, version_bytes, trash_bytes, files, folders]
+      required:
+        [name, id, role, quota_bytes, file_bytes, version_bytes, trash_bytes, upload_bytes, bucket_bytes, files,
+         folders, change]
       properties:
         name: {type: string}
         id: {type: string, description: The ID of the drive's root folder}

@@ -1,0 +1,149 @@
+import APIDocuments
+import Formats
+import Testing
+
+@Suite struct SchemaTests {
+    private static let documents: [String: any JSONConvertible.Type] = [
+        "Problem": ProblemDocument.self,
+        "Fetched": FetchedDocument.self,
+        "post /v1/sessions": NewSessionDocument.self,
+        "get /v1/sessions": DocumentList<SessionDocument>.self,
+        "post /v1/me/file-sessions": NewSessionDocument.self,
+        "get /v1/me": AccountDocument.self,
+        "patch /v1/me": UserDocument.self,
+        "put /v1/me/password": NewSessionDocument.self,
+        "get /v1/me/two-factor": TwoFactorDocument.self,
+        "post /v1/me/two-factor": TwoFactorSecretDocument.self,
+        "put /v1/me/two-factor": RecoveryCodesDocument.self,
+        "post /v1/invitations": NewSessionDocument.self,
+        "get /v1/access-keys": DocumentList<AccessKeyDocument>.self,
+        "post /v1/access-keys": NewAccessKeyDocument.self,
+        "post /v1/users": NewUserDocument.self,
+        "get /v1/users": DocumentList<ManagedUserDocument>.self,
+        "get /v1/directory": DocumentList<DirectoryEntryDocument>.self,
+        "get /v1/policy": PolicyDocument.self,
+        "post /v1/users/{name}/invitation": InvitationDocument.self,
+        "get /v1/teams": DocumentList<TeamDocument>.self,
+        "post /v1/teams": NameDocument.self,
+        "get /v1/teams/{name}": TeamDocument.self,
+        "post /v1/teams/{name}/drives": NameDocument.self,
+        "get /v1/cluster/health": DocumentList<HealthDocument>.self,
+        "get /v1/cluster": ClusterDocument.self,
+        "get /v1/edges": EdgesDocument.self,
+        "get /v1/drives": DocumentList<DriveDocument>.self,
+        "patch /v1/files/{id}": JobDocument.self,
+        "post /v1/batch": BatchDocument.self,
+        "post /v1/download-urls": DownloadURLsDocument.self,
+        "get /v1/files/{id}/children": ChildrenDocument.self,
+        "post /v1/files/{id}/copy": JobDocument.self,
+        "get /v1/files/{id}/sums": BlockHashesDocument.self,
+        "get /v1/files/{id}/versions": DocumentList<VersionDocument>.self,
+        "get /v1/files/{id}/rewind": RewindDocument.self,
+        "post /v1/files/{id}/rewind": JobDocument.self,
+        "get /v1/files/{id}/rewind/activity": RewindActivityDocument.self,
+        "get /v1/files/{id}/locks": DocumentList<LockDocument>.self,
+        "post /v1/files/{id}/fences/{writer}": FenceDocument.self,
+        "get /v1/files/{id}/grants": DocumentList<GrantDocument>.self,
+        "get /v1/files/{id}/nested-links": NestedLinksDocument.self,
+        "get /v1/files/{id}/links": DocumentList<LinkDocument>.self,
+        "post /v1/files/{id}/links": LinkURLDocument.self,
+        "patch /v1/files/{id}/links/{link}": LinkDocument.self,
+        "post /v1/files/{id}/links/{link}/reveal": LinkURLDocument.self,
+        "get /v1/files/{id}/activity": DocumentList<ActivityDocument>.self,
+        "get /v1/shares/with-me": DocumentList<ShareDocument>.self,
+        "get /v1/shares/by-me": SharedByMeDocument.self,
+        "get /v1/me/notifications": InboxDocument.self,
+        "get /v1/search": SearchDocument.self,
+        "get /v1/favorites": FavoritesDocument.self,
+        "get /v1/uploads": DocumentList<UploadDocument>.self,
+        "post /v1/uploads": UploadProgressDocument.self,
+        "get /v1/uploads/{id}": UploadProgressDocument.self,
+        "put /v1/uploads/{id}/chunks/{number}": StoredChunkDocument.self,
+        "get /v1/jobs": DocumentList<JobDocument>.self,
+        "get /v1/jobs/{id}": JobDocument.self,
+        "get /v1/audit": AuditDocument.self,
+        "get /v1/trash": TrashDocument.self,
+        "get /v1/trash/mass-deletions": DocumentList<MassDeletionDocument>.self,
+        "post /v1/trash/restore": RestorationDocument.self,
+        "get /v1/tree/{id}": TreeDocument.self,
+        "get /v1/mounts": MountsDocument.self,
+        "get /v1/changes": ChangesDocument.self,
+        "get /v1/notifications": FolderChangesDocument.self,
+    ]
+
+    /// The schemas of all JSON responses, except those that are just a file.
+    private static let schemas: [String: Schema] = {
+        var schemas = ["Problem": Schema(named: "Problem"), "Fetched": Schema(named: "Fetched")]
+        let paths = Schema(Schema.root)["paths"]
+        for path in paths.keys {
+            for method in paths[path].keys {
+                let responses = paths[path][method]["responses"]
+                for status in responses.keys where status.hasPrefix("2") {
+                    let schema = responses[status]["content"]["application/json"]["schema"]
+                    guard schema.type != nil, !schema.includes("Entry") else { continue }
+                    schemas["\(method) \(path)"] = schema
+                }
+            }
+        }
+        return schemas
+    }()
+
+    @Test func `every response has a document`() {
+        #expect(Set(Self.schemas.keys).symmetricDifference(Self.documents.keys) == [])
+    }
+
+    @Test(arguments: Self.documents.keys.sorted())
+    func `a document agrees with its schema`(name: String) throws {
+        let (type, schema) = (try #require(Self.documents[name]), try #require(Self.schemas[name]))
+        #expect(Self.differences(type, schema) == [])
+    }
+
+    @Test func `a file has the members of its schema`() {
+        // Only `/v1/files` and `/v1/search` add the last two.
+        let described = Schema(named: "Entry").properties.map(\.name) + ["children", "taken_at"]
+        #expect(FileDocument.Field.allCases.map(\.rawValue).sorted() == described.sorted())
+    }
+
+    private struct Example: APIDocument {
+        let fileID: String
+        @Omittable var count: Int?
+    }
+
+    @Test(arguments: [
+        ("file_id", "count: {type: integer}", true),
+        ("file_id", "", false),
+        ("file_id", "count: {type: integer}, more: {type: string}", false),
+        ("file_id", "count: {type: string}", false),
+        ("file_id", "count: {type: integer, nullable: true}", false),
+        ("file_id, count", "count: {type: integer}", false),
+        ("", "count: {type: integer}", false),
+    ])
+    func `a change on one side is noticed`(required: String, others: String, agrees: Bool) {
+        let text = "{required: [\(required)], properties: {file_id: {type: string}, \(others)}}"
+        #expect(Self.differences(Example.self, Schema(YAMLReader.read(text))).isEmpty == agrees)
+    }
+
+    /// A document must reproduce each value that its schema allows, and reject the others.
+    private static func differences(_ type: any JSONConvertible.Type, _ schema: Schema) -> [String]
+    {
+        guard let full = type.init(json: schema.sample), !self.hasNil(full),
+            self.sorted(full.json) == self.sorted(schema.sample)
+        else { return ["the names or types differ"] }
+        return schema.variants.filter { _, value, isValid in
+            type.init(json: value).map { self.sorted($0.json) }
+                != (isValid ? self.sorted(value) : nil)
+        }.map(\.change)
+    }
+
+    private static func hasNil(_ value: Any) -> Bool {
+        let mirror = Mirror(reflecting: value)
+        if mirror.displayStyle == .optional, mirror.children.isEmpty { return true }
+        return !(value is FileDocument) && mirror.children.contains { self.hasNil($0.value) }
+    }
+
+    private static func sorted(_ value: JSONValue) -> JSONValue {
+        if case .array(let values) = value { return .array(values.map(self.sorted)) }
+        guard let names = value.names else { return value }
+        return .object(names.sorted().map { .init($0, self.sorted(value[$0] ?? .null)) })
+    }
+}
