@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Compression
 import DriveAccess
@@ -277,6 +278,13 @@ struct FilesRequest: DriveRequest {
     }
 
     // MARK: Response
+
+    func respond(
+        _ status: Status, _ document: some JSONConvertible,
+        headers add: (inout HeaderBlock) -> Void = { _ in }
+    ) async {
+        await self.respond(status, document.json, headers: add)
+    }
 
     func respond(
         _ status: Status = .ok, _ document: JSONValue? = nil,

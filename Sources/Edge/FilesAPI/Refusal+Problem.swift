@@ -1,18 +1,17 @@
+import APIDocuments
 import Formats
 import Gateway
 import HTTPSyntax
 
 extension Refusal {
     /// Returns the refusal as a problem document (RFC 9457). Its `type` ends with the error code.
-    package func problem(_ id: RequestID) -> JSONValue {
-        var members = [
-            Member("type", .text("https://holdfast.invalid/problems/\(self.code)")),
-            Member("title", .text("\(self.status.phrase)")),
-            Member("status", .integer(self.status.rawValue)),
-            Member("detail", .text(self.message)), Member("request_id", .text(id.text)),
-        ]
-        if let field { members.append(Member("field", .text(field))) }
-        return .object(members)
+    package func problem(_ id: RequestID) -> JSONValue { self.document(id).json }
+
+    func document(_ id: RequestID) -> ProblemDocument {
+        ProblemDocument(
+            type: "https://holdfast.invalid/problems/\(self.code)", title: "\(self.status.phrase)",
+            status: Int(self.status.rawValue), detail: self.message, requestID: id.text,
+            field: self.field)
     }
 
     static func invalid(_ field: String, _ message: String) -> Refusal {

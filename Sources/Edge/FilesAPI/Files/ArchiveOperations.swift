@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -99,7 +100,7 @@ enum ArchiveOperations {
             .object([
                 Member("files", .integer(report.files)),
                 Member("folders", .integer(report.folders)),
-                Member("bytes", .size(report.bytes)),
+                Member("bytes", report.bytes.json),
                 Member("failed", .integer(report.failureCount + (error == nil ? 0 : 1))),
                 Member("failures", .array(failures)),
             ]))

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -39,13 +40,10 @@ enum AuditOperations {
             place = page.next
             if place == nil || entries.count >= limit { break }
         }
-        await request.respond(
-            .ok,
-            .object([
-                Member("entries", .array(entries.map { self.describe($0, in: drive) })),
-                Member(
-                    "next_cursor", place.map { .text(Base64.encodeForURL($0.bytes)) } ?? .null),
-            ]))
+        let page = AuditDocument(
+            entries: entries.map { self.describe($0, in: drive) },
+            nextCursor: place.map { Base64.encodeForURL($0.bytes) })
+        await request.respond(.ok, page)
     }
 
     /// Lists who changed an item and when. Addresses and former locations are for managers only.
@@ -53,13 +51,11 @@ enum AuditOperations {
         let file = try request.file
         let entries = try await request.query(
             ActivityQuery(of: DriveItem(file.path.start, in: file.drive), for: try request.subject))
-        let documents = entries.map { entry -> JSONValue in
-            [
-                "time": .text(ISOTime.text(entry.time)), "action": .text("\(entry.action)"),
-                "username": .text(entry.user.text),
-            ]
+        let documents = entries.map {
+            ActivityDocument(
+                time: ISOTime.text($0.time), action: "\($0.action)", username: $0.user.text)
         }
-        await request.respond(.ok, ["entries": .array(documents)])
+        await request.respond(.ok, DocumentList(documents))
     }
 
     private static func isAboutAccount(_ request: FilesRequest) throws -> Bool {
@@ -70,22 +66,14 @@ enum AuditOperations {
         }
     }
 
-    private static func describe(_ entry: AuditEntry, in drive: BucketName) -> JSONValue {
+    private static func describe(_ entry: AuditEntry, in drive: BucketName) -> AuditDocument.Entry {
         let description = AuditDescription(entry)
-        return .object([
-            Member("time", .text(ISOTime.text(entry.time))),
-            Member("action", .text("\(entry.action)")),
-            Member("username", .text(entry.user.text)),
-            Member("name", .text(description.name)),
-            Member("description", .text(description.text)),
-            Member("changes", .array(description.changes.map { .text($0.rawValue) })),
-            Member(
-                "details",
-                .object(description.details.pairs.map { Member("\($0.key)", .text($0.value)) })),
-            Member(
-                "file_id", entry.item.map { .text(FileDocument.id($0, in: drive)) } ?? .null),
-            Member("count", .integer(entry.count)), Member("address", .text(entry.origin.address)),
-            Member("session", .text(entry.origin.label)),
-        ])
+        return AuditDocument.Entry(
+            time: ISOTime.text(entry.time), action: "\(entry.action)", username: entry.user.text,
+            name: description.name, description: description.text,
+            changes: description.changes.map(\.rawValue),
+            details: NamedValues(description.details.pairs.map { ("\($0.key)", $0.value) }),
+            fileID: entry.item.map { FileDocument.id($0, in: drive) }, count: Int(entry.count),
+            address: entry.origin.address, session: entry.origin.label)
     }
 }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -13,8 +14,7 @@ struct BatchOperations: Sendable {
     /// The timeout for all changes once the body has arrived, and for each restored item.
     private static let timeout: Duration = .seconds(30)
 
-    /// The members of a change's result.
-    private typealias Outcome = Result<[Member], any Error>
+    private typealias Outcome = Result<BatchDocument.Change, any Error>
 
     private let drives: DriveAccess
     private let subject: Subject
@@ -34,13 +34,13 @@ struct BatchOperations: Sendable {
             if case .success(let change) = $0 { change } else { nil }
         }
         var outcomes = await batch.perform(changes)[...]
-        let results = parsed.map { change -> JSONValue in
+        let results = parsed.map { change -> EntryResult<BatchDocument.Change> in
             switch change.flatMap({ _ in outcomes.removeFirst() }) {
-            case .success(let members): .object(members)
-            case .failure(let error): ["problem": Refusal(of: error).problem(request.exchange.id)]
+            case .success(let outcome): .success(outcome)
+            case .failure(let error): .failure(Refusal(of: error).document(request.exchange.id))
             }
         }
-        await request.respond(.ok, ["results": .array(results)])
+        await request.respond(.ok, BatchDocument(results: results))
     }
 
     /// Reads the body. An invalid name fails only its own change, since names come from users.
@@ -107,7 +107,7 @@ struct BatchOperations: Sendable {
             }
             if let run { runs[run].append(index) } else { runs.append([index]) }
         }
-        var outcomes = [Outcome](repeating: .success([]), count: changes.count)
+        var outcomes = [Outcome](repeating: .success(.init()), count: changes.count)
         for run in runs {
             let results = await self.perform(run: run.map { changes[$0] })
             for (index, result) in zip(run, results) { outcomes[index] = result }
@@ -132,11 +132,13 @@ struct BatchOperations: Sendable {
 
     /// Describes a result. For a deleted item it has only the time, since the client knows the
     /// rest.
-    private static func describe(_ place: LocatedItem, in drive: BucketName) -> [Member] {
+    private static func describe(
+        _ place: LocatedItem, in drive: BucketName
+    ) -> BatchDocument.Change {
         switch place.item.state {
-        case .present: [Member("file", FileDocument.make(place, in: drive))]
-        case .deleted(let time, _): [Member("deleted_at", .text(ISOTime.text(time)))]
-        case .purged: []
+        case .present: .init(file: .make(place, in: drive))
+        case .deleted(let time, _): .init(deletedAt: ISOTime.text(time))
+        case .purged: .init()
         }
     }
 
@@ -150,14 +152,10 @@ struct BatchOperations: Sendable {
         let results = await self.drives.store(
             files, in: drive, by: self.subject, on: self.loop, deadline: self.deadline)
         return results.map { result in
-            result.map { outcome -> [Member] in
+            result.map { outcome -> BatchDocument.Change in
                 switch outcome {
                 case .stored(let stored, let file):
-                    [
-                        Member(
-                            "file",
-                            FileDocument.make(stored, file, in: drive, by: self.subject.user))
-                    ]
+                    .init(file: .make(stored, file, in: drive, by: self.subject.user))
                 case .unchanged(let place): Self.describe(place, in: drive)
                 }
             }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import ClusterClient
 import DriveAccess
@@ -117,35 +118,25 @@ enum ChangeOperations {
     ) async {
         let (folder, fields) = (changes.folder, FileDocument.fields(of: request))
         let entries = changes.entries.map { self.describe($0, in: drive, of: folder.owner, fields) }
-        await request.respond(
-            .ok,
-            .object([
-                Member("reset", .bool(isReset)), Member("changes", .array(entries)),
-                Member("cursor", .text(cursor.text)),
-                Member("has_more", .bool(!cursor.places.isEmpty)),
-                Member("role", .text("\(folder.role)")),
-                Member("folder", FileDocument.make(folder, in: drive)),
-                Member("life", .text(DriveLife.token(created: changes.driveCreated))),
-                Member("time", .text(ISOTime.text(request.drives.environment.wallClock))),
-            ]))
+        let page = ChangesDocument(
+            reset: isReset, changes: entries, cursor: cursor.text, hasMore: !cursor.places.isEmpty,
+            role: "\(folder.role)", folder: .make(folder, in: drive),
+            life: DriveLife.token(created: changes.driveCreated),
+            time: ISOTime.text(request.drives.environment.wallClock))
+        await request.respond(.ok, page)
     }
 
     private static func describe(
         _ entry: ItemChanges.Entry, in drive: BucketName, of owner: OwnerID, _ fields: Set<String>?
-    ) -> JSONValue {
+    ) -> ChangesDocument.Entry {
         switch entry {
         case .item(let item):
             // The folder's path may have changed too, so clients identify it by its ID.
-            return .object([
-                Member("kind", .text("changed")),
-                Member("file", FileDocument.make(withoutPath: item, of: owner, drive, fields)),
-            ])
+            .init(kind: "changed", file: .make(withoutPath: item, of: owner, drive, fields))
         case .left(let item, let folder):
-            return .object([
-                Member("kind", .text("left")),
-                Member("id", .text(FileDocument.id(item, in: drive))),
-                Member("parent_id", .text(FileDocument.id(folder, in: drive))),
-            ])
+            .init(
+                kind: "left", id: FileDocument.id(item, in: drive),
+                parentID: FileDocument.id(folder, in: drive))
         }
     }
 }

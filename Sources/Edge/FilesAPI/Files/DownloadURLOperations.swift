@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -30,8 +31,7 @@ enum DownloadURLOperations {
 
     private struct Found: Sendable {
         let path: String
-        /// What a client needs to verify the download.
-        let members: [Member]
+        let content: DownloadURLsDocument.Content
     }
 
     // MARK: Creating
@@ -53,21 +53,19 @@ enum DownloadURLOperations {
         var signed = try await request.sign(targets, terms)[...]
         let (nearest, origin) = (self.nearestOrigin(request), request.exchange.origin)
         let expiry = ISOTime.textInSeconds(Timestamp(milliseconds: terms.expirySeconds * 1_000))
-        let files = results.map { result -> JSONValue in
+        let files = results.map { result -> EntryResult<DownloadURLsDocument.Signed> in
             switch result {
             case .success(let found):
                 let target = signed.removeFirst()
-                let urls = [
-                    Member("url", .text(nearest + target)),
-                    Member("origin_url", .text(origin + target)),
-                    Member("expires_at", .text(expiry)),
-                ]
-                return .object(urls + found.members)
+                return .success(
+                    .init(
+                        url: nearest + target, originURL: origin + target, expiresAt: expiry,
+                        content: found.content))
             case .failure(let error):
-                return ["problem": Refusal(of: error).problem(request.exchange.id)]
+                return .failure(Refusal(of: error).document(request.exchange.id))
             }
         }
-        await request.respond(.ok, ["files": .array(files)])
+        await request.respond(.ok, DownloadURLsDocument(files: files))
     }
 
     static func path(of item: ItemNumber, _ version: VersionID, in drive: BucketName) -> String {
@@ -135,19 +133,17 @@ enum DownloadURLOperations {
         guard let latest = found.item.file else { throw DriveRefusal.wrongKind }
         let head = found.object?.head ?? latest.head
         let details = head.version == latest.head.version ? latest.details : FileDetails()
-        func hash(_ bytes: [UInt8]?) -> JSONValue {
-            wanted.thumbnail != nil ? .null : bytes.map { .text(Hex.encode($0)) } ?? .null
+        func hash(_ bytes: [UInt8]?) -> String? {
+            wanted.thumbnail != nil ? nil : bytes.map { Hex.encode($0) }
         }
         let path = self.path(of: found.item.number, head.version, in: drive)
         return Found(
             path: wanted.thumbnail.map { "\(path)/thumbnail/\($0.name)" } ?? path,
-            members: [
-                Member("id", .text(FileDocument.id(found.item.number, in: drive))),
-                Member("version_id", .text(head.version.description)),
-                Member("size", .size(head.size)), Member("executable", .bool(details.isExecutable)),
-                Member("content_hash", hash(details.contentHash)),
-                Member("sha256", hash(head.sha256)),
-            ])
+            content: .init(
+                id: FileDocument.id(found.item.number, in: drive),
+                versionID: head.version.description, size: head.size,
+                executable: details.isExecutable, contentHash: hash(details.contentHash),
+                sha256: hash(head.sha256)))
     }
 
     // MARK: Serving

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -33,7 +34,7 @@ enum DriveOperations {
         if let owner = request.parameter("owner") {
             return try await self.list(ofOwner: owner, request)
         }
-        var documents: [JSONValue] = []
+        var documents: [DriveDocument] = []
         for drive in try await self.drives(request) {
             do {
                 let handle = try request.drive(drive)
@@ -42,7 +43,7 @@ enum DriveOperations {
                 // The user may have just lost access, or may see only part of the drive.
             }
         }
-        await request.respond(.ok, .object([Member("drives", .array(documents))]))
+        await request.respond(.ok, DocumentList(documents))
     }
 
     /// Lists the usage and quotas of a user's or team's drives for administrators, without
@@ -55,12 +56,12 @@ enum DriveOperations {
         let deadline = request.deadline
         let buckets = try await request.drives.objects.buckets.listBuckets(
             of: owner.owner, deadline: deadline)
-        var documents: [JSONValue] = []
+        var documents: [DriveDocument] = []
         for drive in buckets where drive.isDrive {
             let use = try await request.query(DriveQuery(drive.name, for: Subject(owner)))
             documents.append(self.describe(use, drive.name))
         }
-        await request.respond(.ok, .object([Member("drives", .array(documents))]))
+        await request.respond(.ok, DocumentList(documents))
     }
 
     /// Sets a drive's quota.
@@ -78,20 +79,13 @@ enum DriveOperations {
         await request.respond(.noContent)
     }
 
-    static func describe(_ use: DriveUsage, _ drive: BucketName) -> JSONValue {
-        .object([
-            Member("name", .text(drive.text)),
-            Member("id", .text(FileDocument.id(.root, in: drive))),
-            Member("role", .text("\(use.role)")),
-            Member("quota_bytes", use.row.quotaBytes.map { .size($0) } ?? .null),
-            Member("file_bytes", .size(use.root.bytes)),
-            Member("version_bytes", .size(use.row.versionBytes)),
-            Member("trash_bytes", .size(use.row.trashBytes)),
-            Member("upload_bytes", .size(use.uploadBytes)),
-            Member("bucket_bytes", .size(use.buckets.totalBytes)),
-            Member("files", .size(use.root.sums?.files ?? 0)),
-            Member("folders", .size(use.root.sums?.folders ?? 0)),
-            Member("change", .text(String(use.root.change.rawValue))),
-        ])
+    static func describe(_ use: DriveUsage, _ drive: BucketName) -> DriveDocument {
+        DriveDocument(
+            name: drive.text, id: FileDocument.id(.root, in: drive), role: "\(use.role)",
+            quotaBytes: use.row.quotaBytes, fileBytes: use.root.bytes,
+            versionBytes: use.row.versionBytes, trashBytes: use.row.trashBytes,
+            uploadBytes: use.uploadBytes, bucketBytes: use.buckets.totalBytes,
+            files: use.root.sums?.files ?? 0, folders: use.root.sums?.folders ?? 0,
+            change: String(use.root.change.rawValue))
     }
 }

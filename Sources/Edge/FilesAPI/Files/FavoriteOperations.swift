@@ -1,6 +1,6 @@
+import APIDocuments
 import Catalog
 import DriveAccess
-import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -11,7 +11,7 @@ enum FavoriteOperations {
     static func list(_ request: FilesRequest) async throws {
         let favorites = try self.favorites(of: request)
         let places = try await favorites.places()
-        var files: [JSONValue] = []
+        var files: [FileDocument] = []
         var unavailable: Set<BucketName> = []
         for (item, result) in places {
             switch result {
@@ -22,7 +22,7 @@ enum FavoriteOperations {
             }
         }
         await request.respond(
-            .ok, ["files": .array(files), "unavailable": SearchOperations.names(of: unavailable)])
+            .ok, FavoritesDocument(files: files, unavailable: unavailable.sorted().map(\.text)))
     }
 
     static func add(_ request: FilesRequest) async throws {

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -13,7 +14,7 @@ enum FenceOperations {
             throw Refusal.invalid("writer", "writer must be an unsigned 64-bit number")
         }
         let epoch = try await request.drive(file.drive).fence(writer, at: file.path)
-        await request.respond(.ok, .object([Member("token", .text("\(writer).\(epoch)"))]))
+        await request.respond(.ok, FenceDocument(token: "\(writer).\(epoch)"))
     }
 
     /// Returns the token that a request presents, if any.

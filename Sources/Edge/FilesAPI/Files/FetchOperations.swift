@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -34,16 +35,12 @@ enum FetchOperations {
                 case .bytes(let bytes) where bytes.count >= Self.pieceBytes: large = bytes
                 case .bytes(let bytes): piece += bytes
                 case .start(let head, let lengthBytes):
-                    let line: JSONValue = [
-                        "version_id": .text(head.version.description), "size": .size(head.size),
-                        "length": .size(lengthBytes),
-                    ]
-                    piece += line.line
+                    let start = FetchedDocument(
+                        versionID: head.version.description, size: head.size, length: lengthBytes)
+                    piece += start.json.line
                 case .failure(let error):
-                    let line: JSONValue = [
-                        "problem": Refusal(of: error).problem(request.exchange.id)
-                    ]
-                    piece += line.line
+                    let problem = Refusal(of: error).document(request.exchange.id)
+                    piece += EntryResult<FetchedDocument>.failure(problem).json.line
                 }
             }
             return piece.isEmpty ? large.take() : piece[...]

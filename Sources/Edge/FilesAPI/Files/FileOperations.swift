@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -19,13 +20,8 @@ enum FileOperations {
         // Include the first page of children with the folder.
         let limit = try request.number("children", in: 1...CatalogLimits.itemPage, default: 1)
         let page = try await self.page(of: file, limit: limit, request)
-        await self.respond(.ok, page.folder, in: file.drive, request) { members in
-            members.append(
-                Member(
-                    "children",
-                    page.folder.item.isFolder ? self.describe(page, in: file.drive, request) : .null
-                ))
-        }
+        let list = page.folder.item.isFolder ? self.describe(page, in: file.drive, request) : nil
+        await self.respond(.ok, page.folder, in: file.drive, request, children: list.json)
     }
 
     static func get(_ request: FilesRequest) async throws {
@@ -44,13 +40,10 @@ enum FileOperations {
 
     static func respond(
         _ status: Status, _ place: LocatedItem, in drive: BucketName, _ request: FilesRequest,
-        extend: (inout [JSONValue.Member]) -> Void = { _ in }
+        children: JSONValue? = nil
     ) async {
         var document = FileDocument.make(place, in: drive)
-        if case .object(var members) = document {
-            extend(&members)
-            document = .object(members)
-        }
+        if let children { document.add(.children, children) }
         await request.respond(status, document) { headers in
             if let tag = ETag(place.item.etag) { headers.add(etag: tag) }
         }
@@ -85,7 +78,7 @@ enum FileOperations {
 
     private static func describe(
         _ page: FolderPage, in drive: BucketName, _ request: FilesRequest
-    ) -> JSONValue {
+    ) -> ChildrenDocument {
         let path = FileDocument.path(ofFolder: page.folder, in: drive)
         let fields = FileDocument.fields(of: request)
         let locks = page.locks(at: request.drives.clusterTime)
@@ -98,11 +91,8 @@ enum FileOperations {
                 fields: fields)
         }
         let next = page.nextKey.map { Base64.encodeForURL($0) }
-        return .object([
-            Member("files", .array(children)),
-            Member("next_cursor", next.map { .text($0) } ?? .null),
-            Member("change", .text(String(page.folder.item.change.rawValue))),
-        ])
+        return ChildrenDocument(
+            files: children, nextCursor: next, change: String(page.folder.item.change.rawValue))
     }
 
     static func createFolder(_ request: FilesRequest) async throws {

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -44,7 +45,7 @@ enum JobOperations {
 
     static func list(_ request: FilesRequest) async throws {
         let jobs = try await self.all(request).map(self.describe)
-        await request.respond(.ok, .object([Member("jobs", .array(jobs))]))
+        await request.respond(.ok, DocumentList(jobs))
     }
 
     static func get(_ request: FilesRequest) async throws {
@@ -55,27 +56,22 @@ enum JobOperations {
         await request.respond(.ok, self.describe(job))
     }
 
-    private static func describe(_ job: DriveJob) -> JSONValue {
-        var (status, result, reason) = ("running", JSONValue.null, JSONValue.null)
+    private static func describe(_ job: DriveJob) -> JobDocument {
+        var (status, result, reason) = ("running", String?.none, String?.none)
         switch job.state {
         case .running: break
         case .finished(let item):
             status = "finished"
-            result = .text(FileDocument.id(item, in: job.target.drive))
-        case .failed(let text): (status, reason) = ("failed", .text(text))
+            result = FileDocument.id(item, in: job.target.drive)
+        case .failed(let text): (status, reason) = ("failed", text)
         }
-        return .object([
-            Member("id", .text(String(job.id, radix: 16))), Member("status", .text(status)),
-            Member("kind", .text(job.rewind != nil ? "rewind" : job.isMove ? "move" : "copy")),
-            Member("undo_to", job.rewind.map { .text(ISOTime.text($0.undoTime)) } ?? .null),
-            Member("name", .text(job.name.description)),
-            Member("source_id", .text(FileDocument.id(job.source.number, in: job.source.drive))),
-            Member("parent_id", .text(FileDocument.id(job.target.number, in: job.target.drive))),
-            Member("file_id", result), Member("detail", reason),
-            Member("items", .size(job.items)), Member("total_items", .size(job.totalItems)),
-            Member("bytes", .size(job.bytes)), Member("total_bytes", .size(job.totalBytes)),
-            Member("created_at", .text(ISOTime.text(job.started))),
-            Member("updated_at", .text(ISOTime.text(job.updated))),
-        ])
+        return JobDocument(
+            id: String(job.id, radix: 16), status: status,
+            kind: job.rewind != nil ? "rewind" : job.isMove ? "move" : "copy",
+            undoTo: job.rewind.map { ISOTime.text($0.undoTime) }, name: job.name.description,
+            sourceID: job.source.fileID, parentID: job.target.fileID, fileID: result,
+            detail: reason, items: job.items, totalItems: job.totalItems, bytes: job.bytes,
+            totalBytes: job.totalBytes, createdAt: ISOTime.text(job.started),
+            updatedAt: ISOTime.text(job.updated))
     }
 }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -18,18 +19,15 @@ enum LockOperations {
             found.covering.map {
                 self.describe($0, on: visible.contains($0.item) ? $0.item : place.top, file.drive)
             } + found.below.map { self.describe($0, on: $0.item, file.drive) }
-        await request.respond(.ok, .object([Member("locks", .array(locks))]))
+        await request.respond(.ok, DocumentList(locks))
     }
 
     private static func describe(
         _ lock: Lock, on item: ItemNumber, _ drive: BucketName
-    ) -> JSONValue {
-        .object([
-            Member("id", .text(lock.token.description)),
-            Member("file_id", .text(FileDocument.id(item, in: drive))),
-            Member("locked_by", .text(lock.holder.text)),
-            Member("expires_at", .text(ISOTime.text(lock.expires))),
-        ])
+    ) -> LockDocument {
+        LockDocument(
+            id: lock.token.description, fileID: FileDocument.id(item, in: drive),
+            lockedBy: lock.holder.text, expiresAt: ISOTime.text(lock.expires))
     }
 
     /// Releases the user's own lock, or lets a manager break another user's.

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -10,7 +11,7 @@ enum MassDeletionOperations {
     /// Lists the mass deletions in the user's own drive, and in other drives that they may edit.
     static func list(_ request: FilesRequest) async throws {
         let (subject, deadline) = (try request.subject, request.deadline)
-        var documents: [JSONValue] = []
+        var documents: [MassDeletionDocument] = []
         for drive in try await DriveOperations.drives(request) {
             do {
                 documents += try await request.drives.massDeletions(
@@ -20,16 +21,15 @@ enum MassDeletionOperations {
                 // The user may have just lost access.
             }
         }
-        await request.respond(.ok, .object([Member("deletions", .array(documents))]))
+        await request.respond(.ok, DocumentList(documents))
     }
 
-    private static func describe(_ deletion: MassDeletion, in drive: BucketName) -> JSONValue {
-        .object([
-            Member("drive", .text(drive.text)), Member("items", .size(deletion.items)),
-            Member("since", .text(ISOTime.text(deletion.since))),
-            Member("until", .text(ISOTime.text(deletion.until))),
-            Member("deleted_by", .array(deletion.users.map { .text($0.text) })),
-        ])
+    private static func describe(
+        _ deletion: MassDeletion, in drive: BucketName
+    ) -> MassDeletionDocument {
+        MassDeletionDocument(
+            drive: drive.text, items: deletion.items, since: ISOTime.text(deletion.since),
+            until: ISOTime.text(deletion.until), deletedBy: deletion.users.map(\.text))
     }
 
     static func restore(_ request: FilesRequest) async throws {
@@ -50,11 +50,7 @@ enum MassDeletionOperations {
             // empty.
         }
         await request.respond(
-            .ok,
-            .object([
-                Member("restored", .size(UInt64(restored))),
-                Member("failed", .size(UInt64(failed))), Member("truncated", .bool(isTruncated)),
-            ]))
+            .ok, RestorationDocument(restored: restored, failed: failed, truncated: isTruncated))
     }
 
     private static func time(_ name: String, _ document: JSONBody) throws -> Timestamp {

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import ClusterClient
 import DriveAccess
@@ -25,20 +26,12 @@ enum NotificationOperations {
         let view = try await ChangeView(request)
         if view.state == request.parameter("since"), view.hold(request, seconds: seconds) { return }
         view.end(request)
-        await request.respond(
-            .ok,
-            .object([
-                Member("state", .text(view.state)),
-                Member("folders", .array(view.changes.map(self.describe))),
-            ]))
+        let folders = view.changes.map(self.describe)
+        await request.respond(.ok, FolderChangesDocument(state: view.state, folders: folders))
     }
 
-    private static func describe(_ change: ChangeView.Change) -> JSONValue {
-        let item = change.place.item
-        return .object([
-            Member("id", .text(FileDocument.id(item.number, in: item.drive))),
-            Member("change", .text(String(change.change.rawValue))),
-        ])
+    private static func describe(_ change: ChangeView.Change) -> FolderChangesDocument.Folder {
+        .init(id: change.place.item.fileID, change: String(change.change.rawValue))
     }
 
     private static func stream(_ request: FilesRequest) async throws {
@@ -58,7 +51,7 @@ enum NotificationOperations {
                 var changes: [JSONValue]
                 do {
                     changes = try await view.next(until: loop.now + Self.pollInterval, request)
-                        .map(self.describe)
+                        .map { self.describe($0).json }
                 } catch {
                     // The session is no longer valid, or metadata is unavailable. The client
                     // reconnects.

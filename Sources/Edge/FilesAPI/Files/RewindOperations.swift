@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -15,14 +16,12 @@ enum RewindOperations {
         let activity = try await request.perform(as: .editor, on: file) {
             try await rewind.activity()
         }
-        let bursts = activity.bursts.map { burst -> JSONValue in
-            [
-                "first_at": .text(ISOTime.text(burst.first)),
-                "last_at": .text(ISOTime.text(burst.last)), "changes": .size(burst.count),
-            ]
+        let bursts = activity.bursts.map {
+            RewindActivityDocument.Burst(
+                firstAt: ISOTime.text($0.first), lastAt: ISOTime.text($0.last), changes: $0.count)
         }
-        await request.respond(
-            .ok, ["earliest": .text(ISOTime.text(activity.earliest)), "activity": .array(bursts)])
+        let earliest = ISOTime.text(activity.earliest)
+        await request.respond(.ok, RewindActivityDocument(earliest: earliest, activity: bursts))
     }
 
     static func preview(_ request: FilesRequest) async throws {
@@ -31,28 +30,22 @@ enum RewindOperations {
         let preview = try await self.preview(to: request.parameter("to"), request)
         let (plan, drive) = (preview.plan, try request.file.drive)
         let top = FileDocument.path(ofFolder: preview.folder, in: drive)
-        func text(_ path: [ItemName]?) -> JSONValue {
-            path.map { .text(([top] + $0.map(\.description)).joined(separator: "/")) } ?? .null
+        func text(_ path: [ItemName]?) -> String? {
+            path.map { ([top] + $0.map(\.description)).joined(separator: "/") }
         }
-        let page = plan.changes.dropFirst(start).prefix(limit).map { change -> JSONValue in
-            [
-                "action": .text(self.name(of: change.kind)),
-                "id": .text(FileDocument.id(change.item, in: drive)),
-                "path": text(plan.path(of: change.item)),
-                "past_path": text(plan.pastPath(of: change.item)),
-            ]
+        let page = plan.changes.dropFirst(start).prefix(limit).map {
+            RewindDocument.Change(
+                action: self.name(of: $0.kind), id: FileDocument.id($0.item, in: drive),
+                path: text(plan.path(of: $0.item)), pastPath: text(plan.pastPath(of: $0.item)))
         }
         let counts = RewindPlan.Change.Kind.allCases.map { kind in
-            Member(self.name(of: kind), .size(UInt64(plan.changes.count { $0.kind == kind })))
+            (self.name(of: kind), plan.changes.count { $0.kind == kind })
         }
-        let next: JSONValue = start + limit < plan.changes.count ? .text("\(start + limit)") : .null
-        await request.respond(
-            .ok,
-            [
-                "counts": .object(counts), "may_evict_history": .bool(plan.mayEvictHistory),
-                "total": .size(UInt64(plan.changes.count)), "changes": .array(page),
-                "next_cursor": next,
-            ])
+        let document = RewindDocument(
+            counts: NamedValues(counts), mayEvictHistory: plan.mayEvictHistory,
+            total: plan.changes.count, changes: page,
+            nextCursor: start + limit < plan.changes.count ? "\(start + limit)" : nil)
+        await request.respond(.ok, document)
     }
 
     static func start(_ request: FilesRequest) async throws {

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -21,25 +22,20 @@ enum SearchOperations {
         } else {
             page = await search.page(deadline: request.deadline)
         }
-        await request.respond(
-            .ok,
-            [
-                "files": .array(page.results.map { self.describe($0, in: terms.order) }),
-                "total": .integer(page.total),
-                "next_cursor": page.next.map { .text(Base64.encodeForURL($0.encoded)) } ?? .null,
-                "unavailable": self.names(of: page.unavailable),
-                "indexing": self.names(of: page.indexing),
-            ])
+        let document = SearchDocument(
+            files: page.results.map { self.describe($0, in: terms.order) }, total: Int(page.total),
+            nextCursor: page.next.map { Base64.encodeForURL($0.encoded) },
+            unavailable: page.unavailable.sorted().map(\.text),
+            indexing: page.indexing.sorted().map(\.text))
+        await request.respond(.ok, document)
     }
 
-    static func names(of drives: Set<BucketName>) -> JSONValue {
-        .array(drives.sorted().map { .text($0.text) })
-    }
-
-    private static func describe(_ result: SearchResult, in order: SearchTerms.Order) -> JSONValue {
-        let document = FileDocument.make(result.place, in: result.position.drive)
-        guard order == .taken, case .object(let members) = document else { return document }
-        return .object(members + [Member("taken_at", .text(ISOTime.text(result.position.date)))])
+    private static func describe(
+        _ result: SearchResult, in order: SearchTerms.Order
+    ) -> FileDocument {
+        var file = FileDocument.make(result.place, in: result.position.drive)
+        if order == .taken { file.add(.takenAt, .text(ISOTime.text(result.position.date))) }
+        return file
     }
 
     private static func terms(of request: FilesRequest) throws -> SearchTerms {

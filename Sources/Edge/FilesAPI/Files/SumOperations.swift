@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Delta
 import DriveAccess
@@ -49,12 +50,11 @@ enum SumOperations {
         let blocks = FileBlocks(reader)
         let hashes = try await blocks.hashes(from: first, limit: Self.pageBlocks)
         let next = first + hashes.count / 32
-        let members = [
-            Member("version_id", .text("\(reader.head.version)")),
-            Member("size", .size(reader.head.size)), Member("blocks", .text(Base64.encode(hashes))),
-            Member("next_offset", next < blocks.count ? .integer(next * Self.blockBytes) : .null),
-        ]
-        await request.respond(.ok, .object(members))
+        let page = BlockHashesDocument(
+            versionID: "\(reader.head.version)", size: reader.head.size,
+            blocks: Base64.encode(hashes),
+            nextOffset: next < blocks.count ? next * Self.blockBytes : nil)
+        await request.respond(.ok, page)
     }
 
     /// Reads a parameter in bytes as a number of blocks. It defaults to the lowest in `range`.

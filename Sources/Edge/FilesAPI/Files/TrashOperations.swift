@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -22,23 +23,18 @@ enum TrashOperations {
             // A missing drive must look like one that the user can't see, whose trash appears
             // empty.
         }
+        let files = page.items.map { Self.describe($0, in: drive) }
         await request.respond(
-            .ok,
-            .object([
-                Member("files", .array(page.items.map { Self.describe($0, in: drive) })),
-                Member("next_cursor", page.next.map { .text(TrashCursor.text($0)) } ?? .null),
-            ]))
+            .ok, TrashDocument(files: files, nextCursor: page.next.map(TrashCursor.text)))
     }
 
-    private static func describe(_ place: LocatedItem, in drive: BucketName) -> JSONValue {
-        guard case .object(let members) = FileDocument.make(place, in: drive),
-            case .deleted(let time, let user) = place.item.state
-        else { return .null }
-        return .object(
-            members + [
-                Member("deleted_at", .text(ISOTime.text(time))),
-                Member("deleted_by", .text(user.text)),
-            ])
+    private static func describe(_ place: LocatedItem, in drive: BucketName) -> FileDocument {
+        var file = FileDocument.make(place, in: drive)
+        if case .deleted(let time, let user) = place.item.state {
+            file.add(.deletedAt, .text(ISOTime.text(time)))
+            file.add(.deletedBy, .text(user.text))
+        }
+        return file
     }
 
     /// Restores an item to its former folder, or to the nearest remaining ancestor. The body may

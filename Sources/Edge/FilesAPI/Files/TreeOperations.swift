@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Cryptography
 import DriveAccess
@@ -21,33 +22,31 @@ enum TreeOperations {
         let page = try await request.query(query)
         let fields = FileDocument.fields(of: request)
         // A page of 10,000 items would stall the loop.
-        let content = await request.drives.environment.blocking(.compute) { () -> Member in
-            guard !wantsDigest else { return Member("digest", self.digest(of: page.items)) }
-            let files = page.items.map {
-                FileDocument.make(withoutPath: $0, of: page.folder.owner, folder.drive, fields)
+        let document = await request.drives.environment.blocking(.compute) {
+            var tree = TreeDocument(
+                folder: .make(page.folder, in: folder.drive),
+                interrupted: page.interrupted.map { FileDocument.id($0, in: folder.drive) },
+                nextCursor: TreeCursor.value(page.next))
+            if wantsDigest {
+                tree.digest = self.digest(of: page.items)
+            } else {
+                tree.files = page.items.map {
+                    .make(withoutPath: $0, of: page.folder.owner, folder.drive, fields)
+                }
             }
-            return Member("files", .array(files))
+            return tree.json
         }
-        let interrupted = page.interrupted.map {
-            JSONValue.text(FileDocument.id($0, in: folder.drive))
-        }
-        await request.respond(
-            .ok,
-            .object([
-                Member("folder", FileDocument.make(page.folder, in: folder.drive)), content,
-                Member("interrupted", .array(interrupted)),
-                Member("next_cursor", TreeCursor.value(page.next)),
-            ]))
+        await request.respond(.ok, document)
     }
 
-    private static func digest(of items: some Sequence<Item>) -> JSONValue {
+    private static func digest(of items: some Sequence<Item>) -> String {
         var digest = TreeDigest()
         for item in items {
             digest.add(
                 number: item.number.rawValue, parent: item.folder.rawValue,
                 name: item.name.description, version: item.file?.head.version.description)
         }
-        return .text(Hex.encode(digest.bytes))
+        return Hex.encode(digest.bytes)
     }
 }
 
@@ -56,12 +55,12 @@ private enum TreeCursor {
     private static let formatVersion: UInt8 = 1
 
     /// Returns the `next_cursor` for a page's `next`.
-    static func value(_ positions: [TreePosition]) -> JSONValue {
-        guard !positions.isEmpty else { return .null }
+    static func value(_ positions: [TreePosition]) -> String? {
+        guard !positions.isEmpty else { return nil }
         var writer = ByteWriter()
         writer.write(Self.formatVersion)
         writer.writeArray(positions) { $1.encode(into: &$0) }
-        return .text(Base64.encodeForURL(writer.bytes))
+        return Base64.encodeForURL(writer.bytes)
     }
 
     /// Decodes a request's `cursor`. Returns no positions if it has none.

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Delta
 import DriveAccess
@@ -41,12 +42,12 @@ enum UploadOperations {
                 upload, name, by: subject, on: loop, deadline: request.deadline)
         }
         if file != nil { upload = try await self.upload(name, request) }
-        var members = self.progress(of: upload, name, file: file)
+        var progress = self.progress(of: upload, name, file: file)
         if wanted.includesURLs {
-            members.append(
-                try await self.chunkList(of: upload, name, hashes: wanted.chunkHashes, request))
+            progress.chunks = try await self.chunkList(
+                of: upload, name, hashes: wanted.chunkHashes, request)
         }
-        await request.respond(.created, .object(members))
+        await request.respond(.created, progress)
     }
 
     /// Returns the file size that a client declares in `size`.
@@ -70,24 +71,22 @@ enum UploadOperations {
             let drive = try DriveOperations.drive(request)
             let uploads = try await FileUploads(request.drives).all(
                 in: drive, for: subject, deadline: request.deadline)
-            let documents = uploads.map {
-                JSONValue.object(self.members(of: $0, UploadName(bucket: drive, id: $0.id)))
-            }
-            return await request.respond(.ok, .object([Member("uploads", .array(documents))]))
+            let documents = uploads.map { self.describe($0, UploadName(bucket: drive, id: $0.id)) }
+            return await request.respond(.ok, DocumentList(documents))
         }
         var drives = try await DriveOperations.drives(request)
         for drive in try await ShareOperations.shares(request).map(\.notice.item.drive)
         where !drives.contains(drive) {
             drives.append(drive)
         }
-        var documents: [JSONValue] = []
+        var documents: [UploadDocument] = []
         for drive in drives {
             for upload in try await self.uploads(of: subject, in: drive, request) {
                 let name = UploadName(bucket: drive, id: upload.id)
-                documents.append(.object(self.members(of: upload, name)))
+                documents.append(self.describe(upload, name))
             }
         }
-        await request.respond(.ok, .object([Member("uploads", .array(documents))]))
+        await request.respond(.ok, DocumentList(documents))
     }
 
     /// Returns the user's uploads that their session may resume.
@@ -120,7 +119,7 @@ enum UploadOperations {
 
     /// Describes a new file that the user is uploading, or returns `nil` if there is no such
     /// upload.
-    static func file(_ file: FileReference, _ request: FilesRequest) async throws -> JSONValue? {
+    static func file(_ file: FileReference, _ request: FilesRequest) async throws -> FileDocument? {
         let uploads = try await request.drive(file.drive).uploads()
         guard file.path.names.isEmpty,
             let upload = uploads.last(where: {
@@ -134,8 +133,9 @@ enum UploadOperations {
     static func get(_ request: FilesRequest) async throws {
         let name = try self.name(request)
         let upload = try await self.upload(name, request)
-        let chunks = try await self.chunkList(of: upload, name, hashes: nil, request)
-        await request.respond(.ok, .object(self.progress(of: upload, name, file: nil) + [chunks]))
+        var progress = self.progress(of: upload, name, file: nil)
+        progress.chunks = try await self.chunkList(of: upload, name, hashes: nil, request)
+        await request.respond(.ok, progress)
     }
 
     static func cancel(_ request: FilesRequest) async throws {
@@ -191,9 +191,7 @@ enum UploadOperations {
             )
         }
         let file = stored.file.map { FileDocument.make($0, in: name.bucket) }
-        let response = JSONValue.object([
-            Member("status", .text("uploaded")), Member("file", file ?? .null),
-        ])
+        let response = StoredChunkDocument(status: "uploaded", file: file)
         await request.respond(.ok, response) { $0.add(etag: stored.etag) }
     }
 
@@ -266,71 +264,54 @@ enum UploadOperations {
 
     // MARK: Documents
 
-    private static func members(of upload: FileUpload, _ name: UploadName) -> [Member] {
-        let file = upload.finished?.item ?? upload.item
-        return [
-            Member("id", .text(self.id(name))),
-            Member("username", .text(upload.user.text)),
-            Member("file_id", .text(FileDocument.id(file, in: name.bucket))),
-            Member("name", .text(upload.name.description)),
-            Member("parent_id", .text(FileDocument.id(upload.folder, in: name.bucket))),
-            Member("size", .size(upload.plan.sizeBytes)),
-            Member("chunk_size", .size(upload.plan.chunkBytes)),
-            Member("chunk_count", .integer(upload.plan.chunkCount)),
-            Member(
-                "received",
-                .integer(upload.isComplete ? upload.plan.chunkCount : upload.received.count)),
-            Member("status", .text(upload.finished == nil ? "uploading" : "uploaded")),
-            Member("created_at", .text(ISOTime.text(upload.opened))),
-            Member(
-                "modified_at",
-                upload.plan.details.modifiedNanoseconds.map {
-                    .text(ISOTime.text(nanoseconds: $0))
-                } ?? .null),
-        ]
+    private static func describe(_ upload: FileUpload, _ name: UploadName) -> UploadDocument {
+        let (file, plan) = (upload.finished?.item ?? upload.item, upload.plan)
+        return UploadDocument(
+            id: self.id(name), username: upload.user.text,
+            fileID: FileDocument.id(file, in: name.bucket), name: upload.name.description,
+            parentID: FileDocument.id(upload.folder, in: name.bucket), size: plan.sizeBytes,
+            chunkSize: plan.chunkBytes, chunkCount: plan.chunkCount,
+            received: upload.isComplete ? plan.chunkCount : upload.received.count,
+            status: upload.finished == nil ? "uploading" : "uploaded",
+            createdAt: ISOTime.text(upload.opened),
+            modifiedAt: plan.details.modifiedNanoseconds.map { ISOTime.text(nanoseconds: $0) })
     }
 
     /// Describes an upload with the ranges of its missing chunks.
     private static func progress(
         of upload: FileUpload, _ name: UploadName, file: LocatedItem?
-    ) -> [Member] {
-        var missing: [JSONValue] = []
+    ) -> UploadProgressDocument {
+        var missing: [[Int]] = []
         var first = 1
         let stored = upload.received.ranges.map {
             (Int($0.lowerBound.rawValue), Int($0.upperBound.rawValue))
         }
         for (start, last) in stored + [(upload.plan.chunkCount + 1, 0)] where !upload.isComplete {
-            if first < start { missing.append(.array([.integer(first), .integer(start - 1)])) }
+            if first < start { missing.append([first, start - 1]) }
             first = last + 1
         }
-        return self.members(of: upload, name) + [
-            Member("missing", .array(missing)),
-            Member("file", file.map { FileDocument.make($0, in: name.bucket) } ?? .null),
-        ]
+        return UploadProgressDocument(
+            upload: self.describe(upload, name), missing: missing,
+            file: file.map { .make($0, in: name.bucket) })
     }
 
     /// Lists an upload's chunks, with a signed URL for each missing one and the hash of each stored
     /// one.
     private static func chunkList(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
-    ) async throws -> Member {
+    ) async throws -> [UploadProgressDocument.Chunk] {
         var stored: [Int: [UInt8]] = [:]
         if upload.received.count > 0 {
             stored =
                 try await FileUploads(request.drives).hashes(
                     of: name, deadline: request.deadline) ?? [:]
         }
-        var chunks: [JSONValue] = []
-        for chunk in try await self.chunks(of: upload, name, hashes: hashes, request) {
-            chunks.append(
-                .object([
-                    Member("number", .integer(chunk.number)), Member("size", .size(chunk.size)),
-                    Member("status", .text(chunk.url == nil ? "uploaded" : "not-uploaded")),
-                    Member("url", chunk.url.map { .text($0) } ?? .null),
-                    Member("sha256", stored[chunk.number].map { .text(Hex.encode($0)) } ?? .null),
-                ]))
+        return try await self.chunks(of: upload, name, hashes: hashes, request).map { chunk in
+            UploadProgressDocument.Chunk(
+                number: chunk.number, size: chunk.size,
+                status: chunk.url == nil ? "uploaded" : "not-uploaded", url: chunk.url,
+                sha256: stored[chunk.number].map { Hex.encode($0) })
         }
-        return Member("chunks", .array(chunks))
     }
 
     struct Chunk {

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -11,23 +12,16 @@ enum VersionOperations {
         let file = try request.file
         let query = FileVersionsQuery(of: file.path, in: file.drive, for: try request.subject)
         let versions = try await request.drives.all(query, deadline: request.deadline)
-        await request.respond(
-            .ok, .object([Member("versions", .array(versions.map(Self.describe)))]))
+        await request.respond(.ok, DocumentList(versions.map(Self.describe)))
     }
 
-    private static func describe(_ version: FileVersion) -> JSONValue {
-        let members = [
-            Member("version_id", .text(version.file.head.version.description)),
-            Member("size", .size(version.file.head.size)),
-            Member(
-                "content_hash",
-                version.file.details.contentHash.map { .text(Hex.encode($0)) } ?? .null),
-            Member("uploaded_by", .text(version.updatedBy.text)),
-            Member("uploaded_at", .text(ISOTime.text(version.file.head.modified))),
-            Member("replaced_at", .text(ISOTime.text(version.replaced))),
-        ]
-        let sender = version.file.details.sender.map { Member("sent_by", .text($0)) }
-        return .object(sender.map { members + [$0] } ?? members)
+    private static func describe(_ version: FileVersion) -> VersionDocument {
+        let (head, details) = (version.file.head, version.file.details)
+        return VersionDocument(
+            versionID: head.version.description, size: head.size,
+            contentHash: details.contentHash.map { Hex.encode($0) },
+            uploadedBy: version.updatedBy.text, uploadedAt: ISOTime.text(head.modified),
+            replacedAt: ISOTime.text(version.replaced), sentBy: details.sender)
     }
 
     static func id(_ text: String) throws -> VersionID {

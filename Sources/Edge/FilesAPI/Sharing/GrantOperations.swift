@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -18,7 +19,7 @@ enum GrantOperations {
         let documents = grants.map { grant in
             self.describe(grant, in: file.drive, displayName: names[grant.recipient] ?? "")
         }
-        await request.respond(.ok, .object([Member("grants", .array(documents))]))
+        await request.respond(.ok, DocumentList(documents))
     }
 
     /// Throws 403 if the user can see the item but isn't its manager.
@@ -30,17 +31,12 @@ enum GrantOperations {
     /// - Parameter displayName: The recipient's display name, or `nil` if it wasn't looked up.
     static func describe(
         _ grant: ItemGrant, in drive: BucketName, displayName: String? = nil
-    ) -> JSONValue {
-        .object([
-            Member("username", .text(grant.recipient.text)),
-            Member("display_name", displayName.map { .text($0) } ?? .null),
-            Member("role", .text("\(grant.grant.role)")),
-            Member("granted_by", .text(grant.grant.grantedBy.text)),
-            Member("granted_at", .text(ISOTime.text(grant.grant.granted))),
-            Member("expires_at", grant.grant.expires.map { .text(ISOTime.text($0)) } ?? .null),
-            // A role on a folder applies to everything below it.
-            Member("through", FileDocument.make(grant.place, in: drive)),
-        ])
+    ) -> GrantDocument {
+        GrantDocument(
+            username: grant.recipient.text, displayName: displayName, role: "\(grant.grant.role)",
+            grantedBy: grant.grant.grantedBy.text, grantedAt: ISOTime.text(grant.grant.granted),
+            expiresAt: grant.grant.expires.map(ISOTime.text), through: .make(grant.place, in: drive)
+        )
     }
 
     /// Grants a role, or changes an existing one.

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -29,36 +30,25 @@ enum InboxOperations {
                 // Anybody can give a user's name as the sender's.
                 names: notification.kind == .filesReceived ? [:] : names)
         }
-        let unread = documents.count { $0["read"] == .bool(false) }
-        await request.respond(
-            .ok,
-            .object([
-                Member("notifications", .array(documents)),
-                Member("unread", .integer(unread)),
-            ]))
+        let unread = documents.count { !$0.read }
+        await request.respond(.ok, InboxDocument(notifications: documents, unread: unread))
     }
 
     /// - Parameter state: The state of the share, if the entry announces one. Once the user has
     ///   answered it, on any device, the entry counts as read.
     private static func describe(
         _ entry: Inbox.Entry, state: ShareState?, names: [UserName: String]
-    ) -> JSONValue {
+    ) -> InboxDocument.Entry {
         let notification = entry.notification
-        let actors = notification.actors.map { actor -> JSONValue in
+        let actors = notification.actors.map { actor in
             let name = UserName(actor).flatMap { names[$0] } ?? ""
-            return .text(name.isEmpty ? actor : "\(name) (\(actor))")
+            return name.isEmpty ? actor : "\(name) (\(actor))"
         }
-        let item = notification.item
-        return .object([
-            Member("id", .text(String(entry.id.rawValue))),
-            Member("kind", .text("\(notification.kind)")),
-            Member("file_id", .text(FileDocument.id(item.number, in: item.drive))),
-            Member("name", .text(notification.name)), Member("actors", .array(actors)),
-            Member("count", .size(UInt64(entry.count))),
-            Member("time", .text(ISOTime.text(notification.time))),
-            Member("share_state", state.map { .text("\($0)") } ?? .null),
-            Member("read", .bool(entry.isRead || state ?? .pending != .pending)),
-        ])
+        return InboxDocument.Entry(
+            id: String(entry.id.rawValue), kind: "\(notification.kind)",
+            fileID: notification.item.fileID, name: notification.name, actors: actors,
+            count: Int(entry.count), time: ISOTime.text(notification.time),
+            shareState: state.map { "\($0)" }, read: entry.isRead || state ?? .pending != .pending)
     }
 
     static func markRead(_ request: FilesRequest) async throws {

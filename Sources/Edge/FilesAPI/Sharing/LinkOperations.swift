@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -16,7 +17,7 @@ enum LinkOperations {
         let file = try request.file
         try await GrantOperations.checkManager(of: file, request)
         let links = try await request.drive(file.drive).links(to: file.path)
-        await request.respond(.ok, .object([Member("links", .array(links.map(self.describe)))]))
+        await request.respond(.ok, DocumentList(links.map(self.describe)))
     }
 
     /// The maximum number of links that `listNested` describes. It counts all of them.
@@ -33,36 +34,27 @@ enum LinkOperations {
         }
         let places = try await request.drives.places(
             of: nested.map(\.item), for: request.subject, deadline: request.deadline)
-        let links = nested.compactMap { link -> JSONValue? in
-            guard let place = places[link.item] else { return nil }
-            let document = FileDocument.make(place, in: file.drive)
-            return .object(self.describe(link) + [Member("file", document)])
+        let links = nested.compactMap { link in
+            places[link.item].map {
+                FileLinkDocument(settings: self.describe(link), file: .make($0, in: file.drive))
+            }
         }
-        await request.respond(
-            .ok, .object([Member("count", .integer(count)), Member("links", .array(links))]))
+        await request.respond(.ok, NestedLinksDocument(count: count, links: links))
     }
 
-    private static func describe(_ listed: DriveAccess.ListedLink) -> JSONValue {
+    private static func describe(_ listed: DriveAccess.ListedLink) -> LinkDocument {
         let (status, detail) = self.describe(listed.state, of: listed.link)
-        return .object(
-            self.describe(listed.link) + [
-                Member("status", .text(status)),
-                Member("detail", detail.map { .text($0) } ?? .null),
-            ])
+        return LinkDocument(settings: self.describe(listed.link), status: status, detail: detail)
     }
 
     /// Returns a link's settings, without its status.
-    static func describe(_ link: DriveLink) -> [JSONValue.Member] {
-        [
-            Member("id", .text(link.token.id)), Member("label", .text(link.label)),
-            Member("title", .text(link.title)), Member("created_by", .text(link.creator.text)),
-            Member("created_at", .text(ISOTime.text(link.created))),
-            Member("expires_at", link.expires.map { .text(ISOTime.text($0)) } ?? .null),
-            Member("password", .bool(link.password != nil)),
-            Member("role", .text("\(link.terms.role)")),
-            Member("downloads", .integer(link.downloads.count)),
-            Member("max_downloads", link.terms.maxDownloads.map { .integer($0) } ?? .null),
-        ]
+    static func describe(_ link: DriveLink) -> LinkSettingsDocument {
+        LinkSettingsDocument(
+            id: link.token.id, label: link.label, title: link.title, createdBy: link.creator.text,
+            createdAt: ISOTime.text(link.created), expiresAt: link.expires.map(ISOTime.text),
+            password: link.password != nil, role: "\(link.terms.role)",
+            downloads: Int(link.downloads.count),
+            maxDownloads: link.terms.maxDownloads.map { Int($0) })
     }
 
     /// Returns a machine-readable status, and for an inactive link the reason for users.
@@ -112,12 +104,10 @@ enum LinkOperations {
         await request.respond(.ok, self.describe(secret: secret, request))
     }
 
-    private static func describe(secret: String, _ request: FilesRequest) -> JSONValue {
+    private static func describe(secret: String, _ request: FilesRequest) -> LinkURLDocument {
         let path = "/s/\(secret)"
-        return .object([
-            Member("id", .text(TokenHash(of: secret).id)),
-            Member("url", .text(request.exchange.url(of: path))), Member("path", .text(path)),
-        ])
+        return LinkURLDocument(
+            id: TokenHash(of: secret).id, url: request.exchange.url(of: path), path: path)
     }
 
     /// Changes the settings that the body names, and responds with the link.

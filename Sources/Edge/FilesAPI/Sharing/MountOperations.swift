@@ -1,6 +1,6 @@
+import APIDocuments
 import Catalog
 import DriveAccess
-import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -18,31 +18,23 @@ enum MountOperations {
             with: subject, includesRevoked: true, deadline: deadline)
         // An item may be shared with the user and with several of their teams.
         var listed = Set(mounts.map(\.item))
-        func ids(areRevoked: Bool) -> JSONValue {
+        func ids(areRevoked: Bool) -> [String] {
             let items = shares.filter { ($0.revoked != nil) == areRevoked }.map(\.notice.item)
-            return .array(items.filter { listed.insert($0).inserted }.map(self.id))
+            return items.filter { listed.insert($0).inserted }.map(\.fileID)
         }
-        let hidden = ids(areRevoked: false)
-        await request.respond(
-            .ok,
-            .object([
-                Member("own_drive", .text(subject.user.drive.text)),
-                Member("mounts", .array(mounts.map(self.describe))), Member("hidden", hidden),
-                Member("revoked", ids(areRevoked: true)),
-            ]))
+        let document = MountsDocument(
+            ownDrive: subject.user.drive.text, mounts: mounts.map(self.describe),
+            hidden: ids(areRevoked: false), revoked: ids(areRevoked: true))
+        await request.respond(.ok, document)
     }
 
-    private static func id(_ item: DriveItem) -> JSONValue {
-        .text(FileDocument.id(item.number, in: item.drive))
-    }
-
-    private static func describe(_ mount: MountedItem) -> JSONValue {
-        let origin: JSONValue =
+    private static func describe(_ mount: MountedItem) -> MountsDocument.Mount {
+        let origin =
             switch mount.origin {
             case .share: "share"
             case .teamShare: "team-share"
             case .teamDrive: "team-drive"
             }
-        return ["id": self.id(mount.item), "name": .text(mount.name.description), "origin": origin]
+        return .init(id: mount.item.fileID, name: mount.name.description, origin: origin)
     }
 }

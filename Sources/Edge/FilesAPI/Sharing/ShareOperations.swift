@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -15,7 +16,7 @@ enum ShareOperations {
 
     static func withMe(_ request: FilesRequest) async throws {
         let subject = try request.subject
-        var entries: [JSONValue] = []
+        var entries: [ShareDocument] = []
         let shares = try await self.shares(request)
         let places = await request.drives.find(
             shares.map(\.notice.item), for: subject, deadline: request.deadline)
@@ -25,7 +26,7 @@ enum ShareOperations {
         }
         for (share, (found, isUploader)) in zip(shares, zip(places, uploaders)) {
             let notice = share.notice
-            let file: JSONValue
+            let file: FileDocument
             do {
                 let place = try found.get()
                 guard place.isPresent else { continue }
@@ -38,16 +39,12 @@ enum ShareOperations {
                 file = FileDocument.make(notice)
             }
             entries.append(
-                .object([
-                    Member("file", file), Member("shared_by", .text(notice.sharedBy.text)),
-                    Member(
-                        "team",
-                        notice.recipient == subject.user ? .null : .text(notice.recipient.text)),
-                    Member("shared_at", .text(ISOTime.text(share.recorded))),
-                    Member("state", .text("\(share.state)")),
-                ]))
+                ShareDocument(
+                    file: file, sharedBy: notice.sharedBy.text,
+                    team: notice.recipient == subject.user ? nil : notice.recipient.text,
+                    sharedAt: ISOTime.text(share.recorded), state: "\(share.state)"))
         }
-        await request.respond(.ok, .object([Member("shares", .array(entries))]))
+        await request.respond(.ok, DocumentList(entries))
     }
 
     /// Accepts or declines a share.
@@ -73,8 +70,8 @@ enum ShareOperations {
         let subject = try request.subject
         // Drives that were transferred to the user appear among their shares.
         let others = try await self.shares(request).map(\.notice.item).filter { $0.number == .root }
-        var grants: [JSONValue] = []
-        var links: [JSONValue] = []
+        var grants: [GrantDocument] = []
+        var links: [FileLinkDocument] = []
         for drive in [subject.user.drive] + others.map(\.drive) {
             do {
                 let given = try await request.drive(drive).grants(on: nil)
@@ -88,8 +85,7 @@ enum ShareOperations {
                 }
             }
         }
-        await request.respond(
-            .ok, .object([Member("grants", .array(grants)), Member("links", .array(links))]))
+        await request.respond(.ok, SharedByMeDocument(grants: grants, links: links))
     }
 
     private static func isShared(_ place: LocatedItem, by subject: Subject) -> Bool {
@@ -98,7 +94,7 @@ enum ShareOperations {
 
     private static func links(
         into drive: BucketName, _ request: FilesRequest, _ subject: Subject
-    ) async throws -> [JSONValue] {
+    ) async throws -> [FileLinkDocument] {
         let deadline = request.deadline
         let links = try await request.drive(drive).allLinks()
         let places = try await request.drives.places(
@@ -107,8 +103,8 @@ enum ShareOperations {
             guard let place = places[link.item], self.isShared(place, by: subject) else {
                 return nil
             }
-            let file = Member("file", FileDocument.make(place, in: drive))
-            return .object(LinkOperations.describe(link) + [file])
+            return FileLinkDocument(
+                settings: LinkOperations.describe(link), file: .make(place, in: drive))
         }
     }
 }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -84,7 +85,7 @@ enum PartOperations {
             await request.respond(
                 .ok,
                 .object([
-                    Member("status", .text("uploaded")), Member("size", .size(file.sizeBytes)),
+                    Member("status", .text("uploaded")), Member("size", file.sizeBytes.json),
                     Member("ETag", .text("\"\(file.etag)\"")),
                 ]))
         }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Cryptography
 import DriveAccess
@@ -61,7 +62,7 @@ enum TextbookOperations {
         [
             Member("file_id", .text(FileDocument.id(upload.item, in: name.bucket))),
             Member("upload_id", .text(UploadOperations.id(name))),
-            Member("chunk_size", .size(upload.plan.chunkBytes)),
+            Member("chunk_size", upload.plan.chunkBytes.json),
         ]
     }
 
@@ -223,7 +224,7 @@ enum TextbookOperations {
             .object([
                 Member("file_id", .text(FileDocument.id(stored.item.number, in: target.drive))),
                 Member("name", .text(stored.item.name.description)),
-                Member("size", .size(stored.item.bytes)),
+                Member("size", stored.item.bytes.json),
             ]))
     }
 
@@ -242,7 +243,7 @@ enum TextbookOperations {
 
     private static func describe(_ item: Item) -> JSONValue {
         .object([
-            Member("name", .text(item.name.description)), Member("size", .size(item.bytes)),
+            Member("name", .text(item.name.description)), Member("size", item.bytes.json),
             Member("type", .text(item.mediaType ?? MediaTypes.unknown)),
             Member("upload_date", .text(ISOTime.text(item.file?.head.modified ?? item.updated))),
             Member("version_id", item.file.map { .text($0.head.version.description) } ?? .null),

@@ -1,6 +1,6 @@
+import APIDocuments
 import Catalog
 import DriveAccess
-import Formats
 import Gateway
 import HTTPSyntax
 
@@ -9,19 +9,8 @@ enum AccessKeyOperations {
     static func list(_ request: FilesRequest) async throws {
         let user = try request.user
         let keys = try await request.accounts.accessKeys(of: user.owner, deadline: request.deadline)
-        await request.respond(
-            .ok,
-            .object([
-                Member(
-                    "access_keys",
-                    .array(
-                        keys.map { key in
-                            .object([
-                                Member("id", .text(key.id.text)),
-                                Member("active", .bool(key.state == .active)),
-                            ])
-                        }))
-            ]))
+        let documents = keys.map { AccessKeyDocument(id: $0.id.text, active: $0.state == .active) }
+        await request.respond(.ok, DocumentList(documents))
     }
 
     static func create(_ request: FilesRequest) async throws {
@@ -31,9 +20,7 @@ enum AccessKeyOperations {
         }
         let key = try await request.accounts.createAccessKey(
             for: user.owner, by: request.credential, deadline: request.deadline)
-        await request.respond(
-            .created,
-            .object([Member("id", .text(key.id.text)), Member("secret", .text(key.secret))]))
+        await request.respond(.created, NewAccessKeyDocument(id: key.id.text, secret: key.secret))
     }
 
     static func delete(_ request: FilesRequest) async throws {

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import ClusterClient
 import DriveAccess
@@ -19,23 +20,21 @@ enum ClusterOperations {
         let cluster = request.drives.objects.metadata.cluster
         let status = await HealthMonitor(cluster).check()
         let repairs = status.repairs
-        await request.respond(
-            .ok,
-            [
-                "problems": .array(status.problems.map(Self.describe)),
-                "nodes": .array(status.nodes.map(Self.describe)),
-                "caches": .array(cluster.caches.map(Self.describe)),
-                "copies": status.copies.map { .integer($0) } ?? .null,
-                "tolerated_losses": status.toleratedLosses.map { .integer($0) } ?? .null,
-                "backup_age_seconds": status.backup.map { .integer($0.ageSeconds) } ?? .null,
-                "repairs": [
-                    "missing_copies": .size(repairs.copiesPending),
-                    "missing_bytes": .size(repairs.bytesPending),
-                    "chunks_with_one_copy": .size(repairs.chunksWithOneCopy),
-                    "chunks_without_copy": .size(repairs.chunksWithoutCopy),
-                    "uncounted_groups": .integer(status.uncountedGroups.count),
-                ],
-            ])
+        let problems = status.problems.map {
+            ClusterDocument.Problem(
+                check: $0.check.rawValue, health: self.describe($0.check), details: $0.details)
+        }
+        let document = ClusterDocument(
+            problems: problems, nodes: status.nodes.map(Self.describe),
+            caches: cluster.caches.map(Self.describe), copies: status.copies,
+            toleratedLosses: status.toleratedLosses,
+            backupAgeSeconds: status.backup.map { Int($0.ageSeconds) },
+            repairs: .init(
+                missingCopies: repairs.copiesPending, missingBytes: repairs.bytesPending,
+                chunksWithOneCopy: repairs.chunksWithOneCopy,
+                chunksWithoutCopy: repairs.chunksWithoutCopy,
+                uncountedGroups: status.uncountedGroups.count))
+        await request.respond(.ok, document)
     }
 
     /// Lists the failing checks without their details. It needs no recent sign-in, since the web
@@ -43,13 +42,7 @@ enum ClusterOperations {
     static func getHealth(_ request: FilesRequest) async throws {
         guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
         let status = await HealthMonitor(request.drives.objects.metadata.cluster).check()
-        let problems = status.problems.map(\.check).map { check -> JSONValue in
-            [
-                "severity": .text(check.severity.rawValue), "summary": .text(check.summary),
-                "advice": .text(check.advice),
-            ]
-        }
-        await request.respond(.ok, ["problems": .array(problems)])
+        await request.respond(.ok, DocumentList(status.problems.map { self.describe($0.check) }))
     }
 
     /// Names the reason if `GET /v1/cluster` is unavailable for lack of a quorum. Nobody can be
@@ -68,72 +61,49 @@ enum ClusterOperations {
     /// Lists the edges and cache nodes for any user, and names the caller's own cache node.
     static func listEdges(_ request: FilesRequest) async throws {
         let (cluster, exchange) = (request.drives.objects.metadata.cluster, request.exchange)
-        let edges = cluster.caches.compactMap { node -> JSONValue? in
+        let edges = cluster.caches.compactMap { node -> EdgesDocument.Edge? in
             let record = node.record
             // Behind a proxy, the edges' own addresses are of no use to clients, and stay private.
             let own =
                 exchange.hasPublicURL
                 ? exchange.origin : record.edgeURL(prefersHTTPS: exchange.isSecure)
             guard let url = record.cacheSite?.url ?? own else { return nil }
-            return .object([
-                Member("id", .integer(record.id.rawValue)),
-                Member("zone", .text(record.descriptor.zone)), Member("role", .text(node.role)),
-                Member("url", .text(url)), Member("up", .bool(node.isUp)),
-            ])
+            return EdgesDocument.Edge(
+                id: Int(record.id.rawValue), zone: record.descriptor.zone, role: node.role,
+                url: url, up: node.isUp)
         }
         let site = IPAddress(exchange.clientAddress).flatMap { cluster.cacheSite(for: $0) }
-        await request.respond(
-            .ok,
-            .object([
-                Member("edges", .array(edges)),
-                Member("cache_url", site.map { .text($0.url) } ?? .null),
-            ]))
+        await request.respond(.ok, EdgesDocument(edges: edges, cacheURL: site?.url))
     }
 
-    private static func describe(_ cache: CacheOverview) -> JSONValue {
+    private static func describe(_ cache: CacheOverview) -> CacheDocument {
         let (record, report) = (cache.record, cache.report)
         let site = record.cacheSite.map { site in
-            JSONValue.object([
-                Member("url", .text(site.url)),
-                Member("networks", .array(site.networks.map { .text($0.description) })),
-                Member("max_staleness_seconds", .integer(site.maxStaleness.components.seconds)),
-                Member("forwarding", .bool(site.allowsForwarding)),
-            ])
+            CacheDocument.Site(
+                url: site.url, networks: site.networks.map(\.description),
+                maxStalenessSeconds: Int(site.maxStaleness.components.seconds),
+                forwarding: site.allowsForwarding)
         }
-        return .object([
-            Member("id", .integer(record.id.rawValue)),
-            Member("zone", .text(record.descriptor.zone)), Member("role", .text(cache.role)),
-            Member("up", .bool(cache.isUp)), Member("site", site ?? .null),
-            Member("hit_ratio", report.hitRatio.map { .number("\($0)") } ?? .null),
-            Member("memory_bytes", .size(report.memory.bytes)),
-            Member("disk_bytes", .size(report.disk.bytes)),
-            Member("origin_bytes", .size(report.origin.bytes)),
-            Member("disk_used", .size(report.diskUsedBytes)),
-            Member("disk_size", .size(report.diskLimitBytes)),
-        ])
+        return CacheDocument(
+            id: Int(record.id.rawValue), zone: record.descriptor.zone, role: cache.role,
+            up: cache.isUp, site: site, hitRatio: report.hitRatio, memoryBytes: report.memory.bytes,
+            diskBytes: report.disk.bytes, originBytes: report.origin.bytes,
+            diskUsed: report.diskUsedBytes, diskSize: report.diskLimitBytes)
     }
 
-    private static func describe(_ problem: HealthProblem) -> JSONValue {
-        let check = problem.check
-        return [
-            "check": .text(check.rawValue), "severity": .text(check.severity.rawValue),
-            "summary": .text(check.summary), "advice": .text(check.advice),
-            "details": .array(problem.details.map { .text($0) }),
-        ]
+    private static func describe(_ check: HealthCheck) -> HealthDocument {
+        .init(severity: check.severity.rawValue, summary: check.summary, advice: check.advice)
     }
 
-    private static func describe(_ node: ClusterStatus.Member) -> JSONValue {
-        let disk = node.report?.store.map { store -> JSONValue in
-            [
-                "size": .size(store.capacityBytes), "free": .size(store.usableBytes),
-                "chunk_bytes": .size(store.usedBytes), "chunks": .size(store.chunks),
-            ]
+    private static func describe(_ node: ClusterStatus.Member) -> NodeDocument {
+        let disk = node.report?.store.map {
+            NodeDocument.Disk(
+                size: $0.capacityBytes, free: $0.usableBytes, chunkBytes: $0.usedBytes,
+                chunks: $0.chunks)
         }
-        return [
-            "id": .integer(node.id), "zone": .text(node.zone), "address": .text(node.address),
-            "roles": .array(node.roles.sorted().map { .text($0) }),
-            "draining": .bool(node.isDraining), "reachable": .bool(node.isResponding),
-            "stale_seconds": node.staleSeconds.map { .integer($0) } ?? .null, "disk": disk ?? .null,
-        ]
+        return NodeDocument(
+            id: Int(node.id), zone: node.zone, address: node.address, roles: node.roles.sorted(),
+            draining: node.isDraining, reachable: node.isResponding,
+            staleSeconds: node.staleSeconds.map { Int($0) }, disk: disk)
     }
 }

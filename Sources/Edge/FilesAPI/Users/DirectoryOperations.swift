@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -17,15 +18,12 @@ enum DirectoryOperations {
         let found = try await request.users.directory.search(
             text, by: caller, deadline: request.deadline)
         let results = ((found.exact.map { [$0] } ?? []) + found.others).map { entry in
-            JSONValue.object([
-                Member("kind", .text(entry.isTeam ? "team" : "user")),
-                Member("name", .text(entry.name.text)),
-                Member("display_name", .text(entry.displayName)),
-                Member("email", .text(entry.email)),
-                Member("exact", .bool(entry.name == found.exact?.name)),
-            ])
+            DirectoryEntryDocument(
+                kind: entry.isTeam ? "team" : "user", name: entry.name.text,
+                displayName: entry.displayName, email: entry.email,
+                exact: entry.name == found.exact?.name)
         }
-        await request.respond(.ok, .object([Member("results", .array(results))]))
+        await request.respond(.ok, DocumentList(results))
     }
 
     /// Returns the user or team that a body's `username` names, which may be an email address.
@@ -42,12 +40,9 @@ enum DirectoryOperations {
 
     static func getPolicy(_ request: FilesRequest) async throws {
         let policy = try await request.accounts.policy(deadline: request.deadline)
-        await request.respond(
-            .ok,
-            .object([
-                Member("directory", .bool(policy.hasDirectory)),
-                Member("require_two_factor", .bool(policy.requiresTwoFactor)),
-            ]))
+        let document = PolicyDocument(
+            directory: policy.hasDirectory, requireTwoFactor: policy.requiresTwoFactor)
+        await request.respond(.ok, document)
     }
 
     static func changePolicy(_ request: FilesRequest) async throws {

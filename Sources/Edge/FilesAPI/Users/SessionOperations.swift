@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Formats
 import Gateway
@@ -99,43 +100,19 @@ enum SessionOperations {
         let user = try request.user
         let sessions = try await request.users.sessions(of: user, deadline: request.deadline)
         let current = request.signedIn?.session.token
-        await request.respond(
-            .ok,
-            .object([
-                Member(
-                    "sessions",
-                    .array(
-                        sessions.map { session in
-                            .object([
-                                Member("id", .text(session.token.id)),
-                                Member("label", .text(session.label)),
-                                Member("created_at", .text(ISOTime.text(session.created))),
-                                Member("expires_at", .text(ISOTime.text(session.expires))),
-                                Member(
-                                    "last_used_at",
-                                    .text(ISOTime.text(session.lastUsed ?? session.created))),
-                                Member("scope", self.describe(session.scope)),
-                                Member("current", .bool(session.token == current)),
-                            ])
-                        }))
-            ]))
+        let documents = sessions.map { session in
+            SessionDocument(
+                id: session.token.id, label: session.label,
+                createdAt: ISOTime.text(session.created), expiresAt: ISOTime.text(session.expires),
+                lastUsedAt: ISOTime.text(session.lastUsed ?? session.created),
+                scope: session.scope.map { .init(role: "\($0.role)", folder: $0.item?.fileID) },
+                current: session.token == current)
+        }
+        await request.respond(.ok, DocumentList(documents))
     }
 
-    private static func describe(_ session: UserAuthenticator.NewSession) -> JSONValue {
-        .object([
-            Member("token", .text(session.token)), Member("id", .text(session.name.id)),
-            Member("user", .object([Member("username", .text(session.user.text))])),
-        ])
-    }
-
-    private static func describe(_ scope: AccessScope?) -> JSONValue {
-        guard let scope else { return .null }
-        return .object([
-            Member("role", .text("\(scope.role)")),
-            Member(
-                "folder",
-                scope.item.map { .text(FileDocument.id($0.number, in: $0.drive)) } ?? .null),
-        ])
+    private static func describe(_ session: UserAuthenticator.NewSession) -> NewSessionDocument {
+        .init(token: session.token, id: session.name.id, user: .init(username: session.user.text))
     }
 
     /// Revokes a session. The ID `current` stands for the request's own.

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -25,7 +26,7 @@ enum TeamOperations {
         }
         let names = await self.displayNames(in: teams, request)
         let documents = teams.map { self.describe($0, displayNames: names) }
-        await request.respond(.ok, .object([Member("teams", .array(documents))]))
+        await request.respond(.ok, DocumentList(documents))
     }
 
     static func get(_ request: FilesRequest) async throws {
@@ -49,22 +50,15 @@ enum TeamOperations {
             of: Set(teams.flatMap(\.members).map(\.user)), deadline: request.deadline)
     }
 
-    private static func describe(_ team: Team, displayNames: [UserName: String]) -> JSONValue {
-        .object([
-            Member("name", .text(team.name.text)),
-            Member("display_name", .text(team.title)),
-            Member("created_at", .text(ISOTime.text(team.created))),
-            Member(
-                "members",
-                .array(
-                    team.members.map {
-                        .object([
-                            Member("username", .text($0.user.text)),
-                            Member("display_name", .text(displayNames[$0.user] ?? "")),
-                            Member("role", .text("\($0.role)")),
-                        ])
-                    })),
-        ])
+    private static func describe(_ team: Team, displayNames: [UserName: String]) -> TeamDocument {
+        let members = team.members.map {
+            TeamDocument.Member(
+                username: $0.user.text, displayName: displayNames[$0.user] ?? "", role: "\($0.role)"
+            )
+        }
+        return TeamDocument(
+            name: team.name.text, displayName: team.title, createdAt: ISOTime.text(team.created),
+            members: members)
     }
 
     static func create(_ request: FilesRequest) async throws {
@@ -84,7 +78,7 @@ enum TeamOperations {
             if refusal.field == "username" { refusal.field = "name" }
             throw refusal
         }
-        await request.respond(.created, .object([Member("name", .text(name.text))]))
+        await request.respond(.created, NameDocument(name: name.text))
     }
 
     /// Changes the team's display name.
@@ -147,6 +141,6 @@ enum TeamOperations {
         let quota = try document.number("quota_bytes")
         try await request.accounts.createDrive(
             drive, of: team, quotaBytes: quota, by: request.credential, deadline: request.deadline)
-        await request.respond(.created, .object([Member("name", .text(drive.text))]))
+        await request.respond(.created, NameDocument(name: drive.text))
     }
 }

@@ -1,6 +1,6 @@
+import APIDocuments
 import Catalog
 import DriveAccess
-import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -12,24 +12,15 @@ enum TwoFactorOperations {
         let isOn = try await request.accounts.hasTwoFactor(user, deadline: request.deadline)
         let policy = try await request.users.directory.policy(deadline: request.deadline)
         await request.respond(
-            .ok,
-            .object([
-                Member("enabled", .bool(isOn)), Member("required", .bool(policy.requiresTwoFactor)),
-            ]))
+            .ok, TwoFactorDocument(enabled: isOn, required: policy.requiresTwoFactor))
     }
 
     /// Returns a new secret, as text and as a URL for a QR code. It isn't active yet.
     static func propose(_ request: FilesRequest) async throws {
         let user = try request.user
         let secret = Base32.encode(request.accounts.proposeTwoFactor())
-        await request.respond(
-            .created,
-            .object([
-                Member("secret", .text(secret)),
-                Member(
-                    "url",
-                    .text("otpauth://totp/Holdfast:\(user)?secret=\(secret)&issuer=Holdfast")),
-            ]))
+        let url = "otpauth://totp/Holdfast:\(user)?secret=\(secret)&issuer=Holdfast"
+        await request.respond(.created, TwoFactorSecretDocument(secret: secret, url: url))
     }
 
     /// Activates a secret, given a valid code for it.
@@ -44,8 +35,7 @@ enum TwoFactorOperations {
         let recovery = try await request.accounts.setTwoFactor(
             secret, code: code, of: user, by: request.credential, deadline: request.deadline)
         request.audit(.twoFactorChanged, user, details: [.twoFactor: "on"])
-        await request.respond(
-            .ok, .object([Member("recovery_codes", .array(recovery.map { .text($0) }))]))
+        await request.respond(.ok, RecoveryCodesDocument(recoveryCodes: recovery))
     }
 
     static func remove(_ request: FilesRequest) async throws {

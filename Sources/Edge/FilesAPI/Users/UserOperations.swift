@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -10,16 +11,16 @@ enum UserOperations {
     static func me(_ request: FilesRequest) async throws {
         guard let signedIn = request.signedIn else { throw Refusal.notSignedIn }
         let user = signedIn.user
-        var drive = JSONValue.null
+        var drive: DriveDocument?
         do {
             let own = try request.drive(user.name.drive)
             drive = DriveOperations.describe(try await own.usage(), user.name.drive)
         } catch is DriveRefusal {
             // The session's scope covers only part of the drive.
         }
-        let setup = Member("needs_two_factor", .bool(signedIn.needsTwoFactor))
-        await request.respond(
-            .ok, .object(self.members(of: user) + [setup, Member("drive", drive)]))
+        let account = AccountDocument(
+            user: self.describe(user), needsTwoFactor: signedIn.needsTwoFactor, drive: drive)
+        await request.respond(.ok, account)
     }
 
     /// Changes the user's display name and email address.
@@ -33,7 +34,7 @@ enum UserOperations {
         request.users.forget(signedIn.session.token)
         request.audit(.userChanged, name, [.profile])
         changes.apply(to: &user)
-        await request.respond(.ok, .object(self.members(of: user)))
+        await request.respond(.ok, self.describe(user))
     }
 
     /// Changes the password, revokes all sessions, and responds with a new one.
@@ -57,7 +58,7 @@ enum UserOperations {
 
     static func list(_ request: FilesRequest) async throws {
         let users = try await request.accounts.users(deadline: request.deadline)
-        await request.respond(.ok, .object([Member("users", .array(users.map(self.describe)))]))
+        await request.respond(.ok, DocumentList(users.map(self.describe)))
     }
 
     /// Creates a user, and an invitation unless the body has a password.
@@ -79,12 +80,9 @@ enum UserOperations {
                 new.name, isReset: false, by: request.credential, deadline: deadline)
             : nil
         request.audit(.userChanged, new.name, [.created])
+        let invitation = secret.map { self.describe($0, of: user.name) }
         await request.respond(
-            .created,
-            .object([
-                Member("username", .text(new.name.text)),
-                Member("invitation", secret.map { self.describe($0, of: new.name) } ?? .null),
-            ]))
+            .created, NewUserDocument(username: user.name.text, invitation: invitation))
     }
 
     private static func changes(_ document: JSONBody) throws -> UserChanges {
@@ -175,12 +173,10 @@ enum UserOperations {
         await request.respond(.created, self.describe(secret, of: name))
     }
 
-    private static func describe(_ secret: BearerToken, of name: UserName) -> JSONValue {
-        .object([
-            Member("token", .text(secret.text)),
-            Member("path", .text("/ui/#/invitation/\(name)/\(secret.text)")),
-            Member("lifetime_seconds", .integer(Accounts.invitationSeconds)),
-        ])
+    private static func describe(_ secret: BearerToken, of name: UserName) -> InvitationDocument {
+        InvitationDocument(
+            token: secret.text, path: "/ui/#/invitation/\(name)/\(secret.text)",
+            lifetimeSeconds: Int(Accounts.invitationSeconds))
     }
 
     /// Sets the password of an invited user, and signs them in.
@@ -206,28 +202,18 @@ enum UserOperations {
         return name
     }
 
-    private static func describe(_ listed: ListedUser) -> JSONValue {
-        .object(
-            self.members(of: listed.user) + [
-                Member("two_factor", .bool(listed.hasTwoFactor)),
-                Member("used_bytes", .size(listed.usedBytes)),
-                Member("quota_bytes", listed.quotaBytes.map { .size($0) } ?? .null),
-                Member(
-                    "last_sign_in_at",
-                    listed.user.lastSignIn.map { .text(ISOTime.text($0)) } ?? .null),
-            ])
+    private static func describe(_ listed: ListedUser) -> ManagedUserDocument {
+        ManagedUserDocument(
+            user: self.describe(listed.user), twoFactor: listed.hasTwoFactor,
+            usedBytes: listed.usedBytes, quotaBytes: listed.quotaBytes,
+            lastSignInAt: listed.user.lastSignIn.map(ISOTime.text))
     }
 
-    private static func members(of user: User) -> [Member] {
-        [
-            Member("username", .text(user.name.text)),
-            Member("display_name", .text(user.displayName)),
-            Member("email", .text(user.email)),
-            Member("email_confirmed", .bool(user.isEmailConfirmed)),
-            Member("administrator", .bool(user.isAdministrator)),
-            Member("disabled", .bool(user.isDisabled)),
-            Member("may_create_buckets", .bool(user.mayCreateBuckets)),
-            Member("created_at", .text(ISOTime.text(user.created))),
-        ]
+    private static func describe(_ user: User) -> UserDocument {
+        UserDocument(
+            username: user.name.text, displayName: user.displayName, email: user.email,
+            emailConfirmed: user.isEmailConfirmed, administrator: user.isAdministrator,
+            disabled: user.isDisabled, mayCreateBuckets: user.mayCreateBuckets,
+            createdAt: ISOTime.text(user.created))
     }
 }

@@ -1,0 +1,150 @@
+import APIDocuments
+import Catalog
+import DriveAccess
+import Formats
+import HTTPSyntax
+import Primitives
+
+extension FileDocument {
+    static func id(_ number: ItemNumber, in drive: BucketName) -> String { "\(drive):\(number)" }
+
+    static func make(_ place: LocatedItem, in drive: BucketName) -> Self {
+        self.make(
+            place.item, in: drive,
+            folderPath: self.path(of: place.folders, from: place.top, in: drive),
+            owner: place.owner, role: place.role, top: place.top, isPresent: place.isPresent)
+    }
+
+    /// Returns the members that a request's `fields` parameter names, or `nil` for all.
+    static func fields(of request: FilesRequest) -> Set<String>? {
+        request.parameter("fields").map { Set($0.splitBytes(separator: ",").map(String.init)) }
+    }
+
+    /// Describes an item whose ancestors aren't known. Its `path` has only its name.
+    static func make(
+        withoutPath item: Item, of owner: OwnerID, _ drive: BucketName, _ fields: Set<String>?
+    ) -> Self {
+        self.make(item, in: drive, folderPath: "", owner: owner, role: nil, fields: fields)
+    }
+
+    /// Describes a shared item with the little that an uploader may see.
+    static func make(_ notice: ShareNotice) -> Self {
+        let id = notice.item.fileID
+        return Self([
+            .id: .text(id), .kind: notice.isFolder ? "folder" : "file", .name: .text(notice.name),
+            .path: .text(id), .parentID: .null, .role: .text("\(DriveRole.uploader)"),
+        ])
+    }
+
+    /// Describes a new file whose upload is still in progress.
+    static func make(
+        _ upload: FileUpload, in folder: LocatedItem, of drive: BucketName
+    ) -> Self {
+        let begun = JSONValue.text(ISOTime.text(upload.opened))
+        let type = upload.name.mediaType(with: upload.plan.attributes)
+        return Self([
+            .id: .text(self.id(upload.item, in: drive)), .kind: "file",
+            .name: .text(upload.name.description),
+            .path: .text("\(self.path(ofFolder: folder, in: drive))/\(upload.name)"),
+            .parentID: .text(self.id(upload.folder, in: drive)), .size: upload.plan.sizeBytes.json,
+            .mimeType: .text(type), .contentHash: .null, .owner: .text(folder.owner.text),
+            .uploadedBy: .text(upload.user.text), .status: "uploading", .createdAt: begun,
+            .updatedAt: begun, .change: "0", .role: .text("\(folder.role)"),
+        ])
+    }
+
+    /// Describes a file that a batch has just stored, with the members that a sync client needs.
+    static func make(
+        _ stored: PutFiles.Stored, _ file: NewFile, in drive: BucketName, by user: UserName
+    ) -> Self {
+        let (details, time) = (file.details, ISOTime.text(stored.time))
+        let modified = details.modifiedNanoseconds.map { ISOTime.text(nanoseconds: $0) } ?? time
+        let parent: JSONValue =
+            stored.folder == .none ? .null : .text(self.id(stored.folder, in: drive))
+        let hash: JSONValue = details.contentHash.map { .text(Hex.encode($0)) } ?? .null
+        return Self([
+            .id: .text(self.id(stored.number, in: drive)),
+            .kind: details.isSymbolicLink ? "link" : "file", .name: .text(stored.name.description),
+            .parentID: parent, .size: file.size.json, .uploadedBy: .text(user.text),
+            .updatedAt: .text(time), .change: .text(String(stored.change.rawValue)),
+            .contentHash: hash, .versionID: .text(stored.change.description),
+            .modifiedAt: .text(modified), .executable: .bool(details.isExecutable),
+        ])
+    }
+
+    /// Returns a path that begins with the drive's name, or with the ID of the topmost folder that
+    /// the user can see.
+    private static func path(
+        of folders: [LocatedItem.Folder], from top: ItemNumber, in drive: BucketName
+    ) -> String {
+        let start = top == .root ? drive.text : self.id(top, in: drive)
+        return ([start] + folders.map(\.name.description)).joined(separator: "/")
+    }
+
+    /// Returns a folder's path, as the prefix for its children.
+    static func path(ofFolder place: LocatedItem, in drive: BucketName) -> String {
+        let path = self.path(of: place.folders, from: place.top, in: drive)
+        return place.item.number == place.top ? path : "\(path)/\(place.item.name)"
+    }
+
+    /// Describes an item.
+    ///
+    /// - Parameters:
+    ///   - folderPath: The path of its parent folder.
+    ///   - top: See `LocatedItem.top`.
+    ///   - locks: The locks that cover it, if they are known.
+    ///   - fields: The members to include, or `nil` for all.
+    static func make(
+        _ item: Item, in drive: BucketName, folderPath: String, owner: OwnerID, role: DriveRole?,
+        top: ItemNumber = .root, isPresent: Bool = true, locks: [Lock] = [],
+        isShared: Bool = false, hasLinks: Bool = false,
+        fields: Set<String>? = nil
+    ) -> Self {
+        let isRoot = item.number == .root
+        let isTop = item.number == top
+        var document = Self(only: fields)
+        document.add(.id, .text(self.id(item.number, in: drive)))
+        document.add(.kind, .text(item.isFolder ? "folder" : item.kind))
+        document.add(.name, .text(isRoot ? drive.text : item.name.description))
+        document.add(.path, .text(isTop ? folderPath : "\(folderPath)/\(item.name)"))
+        document.add(.parentID, isTop ? .null : .text(self.id(item.folder, in: drive)))
+        document.add(.size, item.bytes.json)
+        document.add(.owner, .text(owner.text))
+        document.add(.uploadedBy, .text(item.author.text))
+        document.add(.status, .text(isPresent ? "uploaded" : "deleted"))
+        document.add(.createdAt, .text(ISOTime.text(item.created)))
+        document.add(.updatedAt, .text(ISOTime.text(item.updated)))
+        document.add(.change, .text(String(item.change.rawValue)))
+        if let file = item.file {
+            let (head, details) = (file.head, file.details)
+            document.add(.mimeType, .text(item.name.mediaType(with: head.attributes)))
+            document.add(.contentHash, details.contentHash.map { .text(Hex.encode($0)) } ?? .null)
+            document.add(.uploadedAt, .text(ISOTime.text(head.modified)))
+            document.add(.versionID, .text(head.version.description))
+            document.add(
+                .modifiedAt,
+                .text(
+                    details.modifiedNanoseconds.map { ISOTime.text(nanoseconds: $0) }
+                        ?? ISOTime.text(head.modified)))
+            document.add(.executable, .bool(details.isExecutable))
+            if let sender = details.sender { document.add(.sentBy, .text(sender)) }
+        } else if let sums = item.sums {
+            document.add(.files, sums.files.json)
+            document.add(.folders, sums.folders.json)
+        }
+        if let lock = locks.last { document.add(.lockedBy, .text(lock.holder.text)) }
+        if isShared { document.add(.shared, .bool(true)) }
+        if hasLinks { document.add(.hasLinks, .bool(true)) }
+        if let role { document.add(.role, .text("\(role)")) }
+        return document
+    }
+}
+
+extension Item {
+    fileprivate var kind: String { self.file?.details.isSymbolicLink == true ? "link" : "file" }
+}
+
+extension DriveItem {
+    /// The item's ID in the API.
+    var fileID: String { FileDocument.id(self.number, in: self.drive) }
+}
