@@ -15,15 +15,8 @@ extension ClusterClient {
         of group: GroupID, deadline: Instant
     ) async throws(ClusterError) -> LogIndex {
         self.counters.readIndexes.add()
-        let head = ReadIndexRequest(group: group).encoded
         return try await self.callLeader(
-            of: group, PeerRequest(kind: MetaCallKind.readIndex, head: head), deadline: deadline
-        ) { (answer: ReadIndexResponse) in
-            switch answer {
-            case .index(let index): .answer(index)
-            case .refused(let refusal): .refused(refusal)
-            }
-        }
+            of: group, ReadIndexRequest(group: group), deadline: deadline)
     }
 
     /// Long-polls a replica for the invalidations of the entries after `after`.

@@ -120,27 +120,20 @@ extension ClusterClient {
         _ command: CatalogCommand, in group: GroupID, deadline: Instant, check: CommandGuard? = nil
     ) async throws(ClusterError) -> Decision {
         let commands = [command.encoded]
-        func request(timeouts: Int) async throws(ClusterError) -> PeerRequest {
+        func request(timeouts: Int) async throws(ClusterError) -> ProposeRequest {
             try await check?()
-            let proposal = ProposeRequest(
+            return ProposeRequest(
                 group: group, commands: commands,
                 deadline: self.clock.commandDeadline(after: timeouts))
-            return PeerRequest(kind: MetaCallKind.propose, head: proposal.encoded)
         }
         let isRepeatable = command.identity != nil || command.operation.isIdempotent
         invariant(isRepeatable, "a command has an identity or is idempotent")
         var mayHaveRun = false
         do throws(ClusterError) {
-            let result = try await self.callLeader(of: group, each: request, deadline: deadline) {
-                (answer: ProposeResponse) in
-                switch answer {
-                case .applied(_, let results):
-                    results.first.map { .answer($0) } ?? .malformed("no result")
-                case .refused(let refusal): .refused(refusal)
-                }
-            } onError: { failure in
-                mayHaveRun = mayHaveRun || Self.mayHaveRun(failure)
+            let applied = try await self.callLeader(of: group, each: request, deadline: deadline) {
+                mayHaveRun = mayHaveRun || Self.mayHaveRun($0)
             }
+            guard let result = applied?.results.first else { throw .malformed("no result") }
             return Decision(result: result, mayHaveRunBefore: mayHaveRun)
         } catch {
             guard mayHaveRun, command.identity != nil else { throw error }
@@ -249,15 +242,9 @@ extension ClusterClient {
         to query: AnyQuery, in group: GroupID, freshness: Freshness, deadline: Instant
     ) async throws(ClusterError) -> (answer: CatalogAnswer, applied: LogIndex) {
         self.counters.queries.add()
-        let head = QueryRequest(group: group, freshness: freshness, query: query).encoded
-        return try await self.callLeader(
-            of: group, PeerRequest(kind: MetaCallKind.query, head: head), deadline: deadline,
-            ignoringBreaker: freshness == .local
-        ) { (answer: QueryResponse) in
-            switch answer {
-            case .answer(let found, let applied): .answer((found, applied))
-            case .refused(let refusal): .refused(refusal)
-            }
-        }
+        let found = try await self.callLeader(
+            of: group, QueryRequest(group: group, freshness: freshness, query: query),
+            deadline: deadline, ignoringBreaker: freshness == .local)
+        return (found.answer, found.applied)
     }
 }

@@ -9,38 +9,49 @@ import Wire
 /// Finds leaders, directly or through another voter, and notices when there is no route to one.
 /// `GroupRoutes` and `CircuitBreaker` make the decisions.
 extension ClusterClient {
-    enum LeaderReply<Value> {
-        case answer(Value)
-        case refused(GroupRefusal)
-        case malformed(String)
-    }
-
     /// Calls the presumed leader, then other replicas, until one answers, the deadline passes or
     /// the group's circuit breaker opens.
-    func callLeader<Answer: WireMessage, Value>(
-        of group: GroupID, _ request: PeerRequest, deadline: Instant, ignoringBreaker: Bool = false,
-        _ read: (Answer) -> LeaderReply<Value>, onError: (CallError) -> Void = { _ in }
-    ) async throws(ClusterError) -> Value {
-        try await self.callLeader(
-            of: group, each: { _ in request }, deadline: deadline, ignoringBreaker: ignoringBreaker,
-            read, onError: onError)
+    func callLeader<Call: LeaderCall>(
+        of group: GroupID, _ call: Call, deadline: Instant, ignoringBreaker: Bool = false
+    ) async throws(ClusterError) -> Call.Answer {
+        let answer = try await self.callLeader(
+            of: group, each: { _ in call }, deadline: deadline, ignoringBreaker: ignoringBreaker)
+        guard let answer else { throw .malformed("\(GroupRefusal.slotNotOwned)") }
+        return answer
+    }
+
+    /// Calls the leader of the group that owns a slot, following slot moves. See `callLeader`.
+    func callOwner<Call: LeaderCall>(
+        of slot: Slot, deadline: Instant,
+        each makeCall: (GroupID, _ timeouts: Int) async throws(ClusterError) -> Call
+    ) async throws(ClusterError) -> Call.Answer {
+        while true {
+            let group = try await self.owner(of: slot, deadline: deadline)
+            func call(timeouts: Int) async throws(ClusterError) -> Call {
+                try await makeCall(group, timeouts)
+            }
+            let answer = try await self.callLeader(of: group, each: call, deadline: deadline)
+            if let answer { return answer }
+            try await self.slotMoved(deadline: deadline)
+        }
     }
 
     /// Like the other `callLeader`, with a new request for each attempt.
     ///
-    /// - Parameter makeRequest: Receives the number of attempts that were refused with `.timedOut`.
-    func callLeader<Answer: WireMessage, Value>(
-        of group: GroupID, each makeRequest: (Int) async throws(ClusterError) -> PeerRequest,
-        deadline: Instant, ignoringBreaker: Bool = false, _ read: (Answer) -> LeaderReply<Value>,
-        onError: (CallError) -> Void = { _ in }
-    ) async throws(ClusterError) -> Value {
+    /// - Parameter makeCall: Receives the number of attempts that were refused with `.timedOut`.
+    /// - Returns: `nil` if the call was refused with `.slotNotOwned`.
+    func callLeader<Call: LeaderCall>(
+        of group: GroupID, each makeCall: (Int) async throws(ClusterError) -> Call,
+        deadline: Instant, ignoringBreaker: Bool = false, onError: (CallError) -> Void = { _ in }
+    ) async throws(ClusterError) -> Call.Answer? {
         var (attempts, timeouts) = (0, 0)
         var resend: Resend?
         var silent: Set<NodeID> = []
         defer { if let resend { resend.queue.leave(resend.ticket) } }
         while true {
             if !silent.isEmpty { try await self.checkResend(to: group, silent, resend, deadline) }
-            let request = try await makeRequest(timeouts)
+            let call = try await makeCall(timeouts)
+            let request = call.peerRequest
             let now = self.environment.now
             guard now < deadline else { throw .unavailable("no answer before the deadline") }
             let (route, opensAt) = self.state.withLock {
@@ -73,13 +84,13 @@ extension ClusterClient {
                 if isLoss { resend = try await self.awaitResend(to: group, route.node, deadline) }
                 continue
             }
-            switch read(try Self.decode(response, from: route.node, onError)) {
+            switch try Self.decode(response, to: call, from: route.node, onError) {
             case .answer(let value):
                 self.answered(request.kind, by: route, for: group)
                 return value
-            case .malformed(let reason):
-                onError(.malformed(.invalid(field: "answer", offset: 0)))
-                throw .malformed(reason)
+            case .refused(.slotNotOwned):
+                self.answered(request.kind, by: route, for: group)
+                return nil
             case .refused(let refusal):
                 if refusal == .timedOut { timeouts += 1 }
                 let isRedirect = try self.refused(refusal, by: route, for: group)
@@ -89,10 +100,14 @@ extension ClusterClient {
         }
     }
 
-    private static func decode<Answer: WireMessage>(
-        _ response: PeerResponse, from node: NodeID, _ onError: (CallError) -> Void
-    ) throws(ClusterError) -> Answer {
-        do throws(FormatError) { return try Answer(decoding: response.fittedMessage) } catch {
+    private static func decode<Call: LeaderCall>(
+        _ response: PeerResponse, to call: Call, from node: NodeID, _ onError: (CallError) -> Void
+    ) throws(ClusterError) -> Call.Response {
+        do throws(FormatError) {
+            let decoded = try Call.Response(decoding: response.fittedMessage)
+            guard case .answer(let answer) = decoded, !call.matches(answer) else { return decoded }
+            throw .invalid(field: "answer", offset: 0)
+        } catch {
             // The call was executed, but its answer is lost.
             onError(.malformed(error))
             throw .malformed("cannot decode the response of node \(node): \(error)")
@@ -186,7 +201,7 @@ extension ClusterClient {
             return self.state.withLock { $0.routes.refused(route, for: group, hint: hint) }
         case .noSuchGroup: self.state.withLock { $0.routes.failed(route, for: group) }
         case .diskFull: throw .diskFull("group \(group) is out of disk space")
-        case .overloaded, .timedOut: break
+        case .overloaded, .timedOut, .slotNotOwned: break
         }
         return false
     }
@@ -279,18 +294,12 @@ extension ClusterClient {
 
     private func probe(_ group: GroupID) async {
         defer { self.state.withLock { $0.breaker.probeEnded(of: group) } }
-        let request = PeerRequest(
-            kind: MetaCallKind.probe, head: ProbeRequest(group: group).encoded)
+        let request = ProbeRequest(group: group)
         let groups: [GroupID]
         do throws(ClusterError) {
             groups = try await self.callLeader(
                 of: group, request, deadline: self.callDeadline, ignoringBreaker: true
-            ) { (answer: ProbeResponse) in
-                switch answer {
-                case .leading(let groups): .answer(groups)
-                case .refused(let refusal): .refused(refusal)
-                }
-            }
+            ).groups
         } catch { return }
         let now = self.environment.now
         self.state.withLock { state in

@@ -19,14 +19,11 @@ import Wire
 
 /// Asks a leader for its commit index, confirmed after the request arrived (Raft thesis §6.4). A
 /// state that has applied this index reflects every write acknowledged before.
-@Wire package struct ReadIndexRequest: WireMessage, Equatable {
-    package let group: GroupID
-}
+@Wire package struct ReadIndexRequest: LeaderCall {
+    package typealias Answer = LogIndex
+    package static let kind = MetaCallKind.readIndex
 
-/// The response to a request for a read index.
-@Wire package enum ReadIndexResponse: WireMessage, Equatable {
-    @Tag(1) case index(LogIndex)
-    @Tag(2) case refused(GroupRefusal)
+    package let group: GroupID
 }
 
 extension NameHash {

@@ -6,7 +6,10 @@ import Wire
 
 /// Asks for a new credential. It grants nothing until an authorized command stores it in the
 /// catalog.
-@Wire package struct GenerateCredentialRequest: WireMessage, Equatable {
+@Wire package struct GenerateCredentialRequest: LeaderCall {
+    package typealias Answer = GeneratedCredential
+    package static let kind = MetaCallKind.generateCredential
+
     @Label("_") package let credential: NewCredential
 }
 
@@ -25,10 +28,4 @@ import Wire
     @Limit(CatalogLimits.wrappedBytes) package let wrapped: [UInt8]
     /// What the caller may see: an access key's secret in ASCII, or a link key's public half.
     @Limit(256) package let revealed: [UInt8]
-}
-
-/// The response to a request for a new credential.
-@Wire package enum GenerateCredentialResponse: WireMessage, Equatable {
-    @Tag(1) case generated(GeneratedCredential)
-    @Tag(2) case refused(GroupRefusal)
 }

@@ -26,16 +26,10 @@ import Wire
     package static func open(
         _ group: GroupID, holder: UInt64, in cluster: ClusterClient, deadline: Instant
     ) async throws(ClusterError) -> GroupView {
-        try await cluster.callLeader(
-            of: group, ViewCall(group: group, action: .open(holder: holder)).request,
-            deadline: deadline
-        ) { (answer: ViewResponse) in
-            switch answer {
-            case .opened(let view): .answer(view)
-            case .refused(let refusal): .refused(refusal)
-            case .rows: .malformed("rows instead of a view")
-            }
-        }
+        let call = ViewCall(group: group, action: .open(holder: holder))
+        let answer = try await cluster.callLeader(of: group, call, deadline: deadline)
+        guard case .opened(let view) = answer else { throw .malformed("rows instead of a view") }
+        return view
     }
 
     /// Returns the next rows from the key `start` on: about 1 MiB, or none at the end.
@@ -47,11 +41,10 @@ import Wire
         let call = ViewCall(group: self.group, action: .read(self.id, family, start: start))
         do {
             let response = try await cluster.peers.call(
-                self.node, call.request, lane: .bulk,
+                self.node, call.peerRequest, lane: .bulk,
                 deadline: cluster.environment.now + Self.readTimeout)
-            if case .rows(let rows) = try ViewResponse(decoding: response.fittedMessage) {
-                return rows
-            }
+            let decoded = try ViewCall.Response(decoding: response.fittedMessage)
+            if case .answer(.rows(let rows)) = decoded { return rows }
         } catch {
             throw .unavailable("cannot read group \(self.group) from node \(self.node): \(error)")
         }
@@ -62,13 +55,18 @@ import Wire
     package func close(_ cluster: ClusterClient) async {
         let call = ViewCall(group: self.group, action: .close(self.id))
         let deadline = cluster.environment.now + cluster.settings.attemptTimeout
-        do { _ = try await cluster.peers.call(self.node, call.request, deadline: deadline) } catch {
+        do {
+            _ = try await cluster.peers.call(self.node, call.peerRequest, deadline: deadline)
+        } catch {
         }
     }
 }
 
-/// A call of the kind `MetaCallKind.view`.
-@Wire package struct ViewCall: WireMessage, Equatable {
+/// Opens, reads or closes a `GroupView`.
+@Wire package struct ViewCall: LeaderCall {
+    package typealias Answer = ViewResponse
+    package static let kind = MetaCallKind.view
+
     @Wire package enum Action: WireMessage, Equatable {
         @Tag(1) case open(holder: UInt64)
         @Tag(2) @Limit(PeerLimits.headLimitBytes) case read(UInt64, Family, start: [UInt8])
@@ -77,15 +75,12 @@ import Wire
 
     package let group: GroupID
     package let action: Action
-
-    var request: PeerRequest { PeerRequest(kind: MetaCallKind.view, head: self.encoded) }
 }
 
 /// The response to a `ViewCall`.
 @Wire package enum ViewResponse: WireMessage, Equatable {
     @Tag(1) case opened(GroupView)
     @Tag(2) @Limit(PeerLimits.bodyLimitBytes) case rows([KeyValue])
-    @Tag(3) case refused(GroupRefusal)
 }
 
 extension Family {

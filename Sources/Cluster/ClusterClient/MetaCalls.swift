@@ -59,17 +59,22 @@ package enum MetaCallRefusal {
 
 /// Asks a group's leader to propose commands. They travel encoded, so that the leader decodes them
 /// outside its event loop.
-@Wire package struct ProposeRequest: WireMessage, Equatable {
+@Wire package struct ProposeRequest: LeaderCall {
+    package typealias Answer = AppliedCommands
+    package static let kind = MetaCallKind.propose
+
     package static let maxCommands = 1024
     package let group: GroupID
     /// Encoded `CatalogCommand`s.
     @Limit(Self.maxCommands, PeerLimits.bodyLimitBytes) package let commands: [[UInt8]]
     /// See `CommandDeadline`.
     package private(set) var deadline: Timestamp?
+
+    package func matches(_ answer: Answer) -> Bool { !answer.results.isEmpty }
 }
 
 /// The reason why a group rejected a request. It had no effect and can be retried.
-@Wire package enum GroupRefusal: WireMessage, Equatable {
+@Wire package enum GroupRefusal: Error, WireMessage, Equatable {
     /// This node is not the leader. `hint` may be.
     @Tag(1) case notLeader(hint: NodeID?)
     @Tag(2) case overloaded
@@ -79,6 +84,8 @@ package enum MetaCallRefusal {
     @Tag(4) case timedOut
     /// The command would grow the state, and too few voters have disk space left.
     @Tag(5) case diskFull
+    /// The caller's group table is outdated. Commands and queries report this in their results.
+    @Tag(6) case slotNotOwned
 }
 
 extension GroupRefusal: CustomStringConvertible {
@@ -89,24 +96,28 @@ extension GroupRefusal: CustomStringConvertible {
         case .noSuchGroup: "the node has no replica of the group"
         case .timedOut: "timed out"
         case .diskFull: "the group is out of disk space"
+        case .slotNotOwned: "the group does not own the slot"
         }
     }
 }
 
-/// A leader's response to proposed commands.
-@Wire package enum ProposeResponse: WireMessage, Equatable {
-    /// The commands were applied. The results are in the same order.
-    @Tag(1) @Limit(ProposeRequest.maxCommands) case applied(at: LogIndex, results: [CommandResult])
-    @Tag(2) case refused(GroupRefusal)
+/// The log index of proposed commands, and their results in the same order.
+@Wire package struct AppliedCommands: WireMessage, Equatable {
+    @Label("at") package let index: LogIndex
+    @Limit(ProposeRequest.maxCommands) package let results: [CommandResult]
 }
 
+package typealias ProposeResponse = LeaderResponse<AppliedCommands>
+
 extension ProposeResponse {
+    /// The commands' results, or `nil` if the proposal was refused.
+    package var results: [CommandResult]? {
+        if case .answer(let applied) = self { applied.results } else { nil }
+    }
+
     /// Returns the first command's outcome, or `nil` if it was refused or has another type.
     package func outcome<C: Command>(of type: C.Type) -> C.Outcome? {
-        switch self {
-        case .applied(_, let results): results.first?.read(as: C.Outcome.self)
-        case .refused: nil
-        }
+        self.results?.first?.read(as: C.Outcome.self)
     }
 }
 
@@ -144,15 +155,17 @@ package enum Freshness: UInt8, WireMessage {
 }
 
 /// A request to run a query in a group.
-@Wire package struct QueryRequest: WireMessage, Equatable {
+@Wire package struct QueryRequest: LeaderCall {
+    package typealias Answer = QueryAnswer
+    package static let kind = MetaCallKind.query
+
     package let group: GroupID
     package let freshness: Freshness
     package let query: AnyQuery
 }
 
-/// The response to a `QueryRequest`.
-@Wire package enum QueryResponse: WireMessage, Equatable {
-    /// The answer, from a state that has applied at least `applied`.
-    @Tag(1) case answer(CatalogAnswer, applied: LogIndex)
-    @Tag(2) case refused(GroupRefusal)
+/// The answer to a query, from a state that has applied at least `applied`.
+@Wire package struct QueryAnswer: WireMessage, Equatable {
+    @Label("_") package let answer: CatalogAnswer
+    package let applied: LogIndex
 }

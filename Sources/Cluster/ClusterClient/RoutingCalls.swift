@@ -4,15 +4,16 @@ import Primitives
 import Wire
 
 /// Asks a node whether it leads a group. It is answered from memory, without a heartbeat round.
-@Wire package struct ProbeRequest: WireMessage, Equatable {
+@Wire package struct ProbeRequest: LeaderCall {
+    package typealias Answer = LedGroups
+    package static let kind = MetaCallKind.probe
+
     package let group: GroupID
 }
 
-/// The response to a `ProbeRequest`.
-@Wire package enum ProbeResponse: WireMessage, Equatable {
-    /// All groups that the node leads with a responsive quorum, including the requested one.
-    @Tag(1) @Limit(CatalogLimits.groups) case leading([GroupID])
-    @Tag(2) case refused(GroupRefusal)
+/// All groups that a node leads with a responsive quorum, including the requested one.
+@Wire package struct LedGroups: WireMessage, Equatable {
+    @Limit(CatalogLimits.groups) package let groups: [GroupID]
 }
 
 /// A call that travels through a voter. Its response comes back unchanged.

@@ -5,7 +5,10 @@ import Wire
 
 /// Asks for an access key's SigV4 signing key. An edge never sees the secret, only a key derived
 /// for one day and region.
-@Wire package struct SigningKeyRequest: WireMessage, Equatable {
+@Wire package struct SigningKeyRequest: LeaderCall {
+    package typealias Answer = SigningKeyResponse
+    package static let kind = MetaCallKind.signingKey
+
     package let group: GroupID
     package let accessKey: AccessKeyID
     package let scope: SigV4Scope
@@ -17,13 +20,13 @@ import Wire
     @Tag(1) case found(AccessKey, SigV4SigningKey)
     /// The access key is unknown or disabled.
     @Tag(2) case absent
-    /// The group does not own the access key's slot.
-    @Tag(4) case slotNotOwned
-    @Tag(3) case refused(GroupRefusal)
 }
 
 /// Asks for a bucket and its key, on behalf of an authorized request.
-@Wire package struct BucketKeyRequest: WireMessage, Equatable {
+@Wire package struct BucketKeyRequest: LeaderCall {
+    package typealias Answer = BucketKeyResponse
+    package static let kind = MetaCallKind.bucketKey
+
     package let group: GroupID
     package let bucket: BucketName
 }
@@ -33,20 +36,14 @@ import Wire
     /// The bucket without its wrapped key, and the 32-byte plaintext key.
     @Tag(1) @Limit(32...32) case found(Bucket, key: [UInt8])
     @Tag(2) case noSuchBucket
-    /// The group does not own the bucket's slot.
-    @Tag(3) case slotNotOwned
-    @Tag(4) case refused(GroupRefusal)
 }
 
 /// Asks for a new bucket's key, wrapped by the current master key.
-@Wire package struct GenerateBucketKeyRequest: WireMessage, Equatable {
-    package let bucket: BucketName
-}
+@Wire package struct GenerateBucketKeyRequest: LeaderCall {
+    package typealias Answer = WrappedKey
+    package static let kind = MetaCallKind.generateBucketKey
 
-/// The response to a request for a new bucket key.
-@Wire package enum GenerateBucketKeyResponse: WireMessage, Equatable {
-    @Tag(1) case generated(WrappedKey)
-    @Tag(2) case refused(GroupRefusal)
+    package let bucket: BucketName
 }
 
 /// A key wrapped by a master key.
@@ -61,7 +58,10 @@ import Wire
 
 /// Asks a meta node to sign links with the current link key. The caller must have checked that the
 /// requester may do everything that they allow.
-@Wire package struct SignLinkRequest: WireMessage, Equatable {
+@Wire package struct SignLinkRequest: LeaderCall {
+    package typealias Answer = SignLinkResponse
+    package static let kind = MetaCallKind.signLink
+
     /// The maximum number of links in a request. Signing them takes about 15 ms.
     package static let maxPolicies = 256
 

@@ -5,7 +5,10 @@ import Wire
 
 /// Asks a meta node to verify a SigV2 signature. SigV2 has no derived keys, so the check runs where
 /// the secret is available, and the edge learns only the result.
-@Wire package struct SigV2CheckRequest: WireMessage, Equatable {
+@Wire package struct SigV2CheckRequest: LeaderCall {
+    package typealias Answer = SigV2CheckResult
+    package static let kind = MetaCallKind.checkSigV2
+
     /// The limit is set by POST policies, the longest signed texts.
     package static let textLimitBytes = 32 << 10
 
@@ -17,21 +20,10 @@ import Wire
 }
 
 /// The result of verifying a SigV2 signature.
-@Wire package enum SigV2CheckResponse: WireMessage, Equatable {
+@Wire package enum SigV2CheckResult: WireMessage, Equatable {
     /// The signature matches this access key, which is returned without its secret.
     @Tag(1) case valid(AccessKey)
     @Tag(2) case invalid
     /// The access key is unknown or disabled.
-    @Tag(3) case absent
-    /// The group does not own the access key's slot.
-    @Tag(4) case slotNotOwned
-    @Tag(5) case refused(GroupRefusal)
-}
-
-/// The result of verifying a SigV2 signature.
-package enum SigV2CheckResult: Equatable, Sendable {
-    case valid(AccessKey)
-    case invalid
-    /// The access key is unknown or disabled.
-    case unknownKey
+    @Tag(3) case unknownKey
 }

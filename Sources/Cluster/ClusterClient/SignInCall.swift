@@ -6,7 +6,10 @@ import Wire
 
 /// Asks the leader of a user's group to sign the user in. The leader checks the password itself, so
 /// an edge cannot create a session without one.
-@Wire package struct SignInRequest: WireMessage, Equatable {
+@Wire package struct SignInRequest: LeaderCall {
+    package typealias Answer = SignInResponse
+    package static let kind = MetaCallKind.signIn
+
     package let group: GroupID
     package let user: UserName
     /// The key that scrypt derived from the password. Only its hash is stored.
@@ -36,10 +39,8 @@ import Wire
     @Tag(2) case wrongPassword
     /// There were too many failed attempts. Retry after `waitSeconds`.
     @Tag(3) case tooManyAttempts(waitSeconds: UInt32)
-    @Tag(4) case slotNotOwned
-    @Tag(5) case refused(GroupRefusal)
     /// The password is correct, but the two-factor code is missing, wrong or already used.
-    @Tag(6) case codeNeeded
+    @Tag(4) case codeNeeded
     /// The password is correct, but the user must set up two-factor authentication first.
-    @Tag(7) case twoFactorRequired
+    @Tag(5) case twoFactorRequired
 }

@@ -29,14 +29,14 @@ import Wire
 }
 
 /// A `SyncNotesRequest` to the group that is thought to own the drive.
-@Wire package struct SyncNotesCall: WireMessage, Equatable {
+@Wire package struct SyncNotesCall: LeaderCall {
+    package typealias Answer = SyncNotesPage
+    package static let kind = MetaCallKind.syncNotes
+
     @Label("_") package let request: SyncNotesRequest
     @Label("to") package let group: GroupID
-}
 
-/// The response to a `SyncNotesCall`.
-@Wire package enum SyncNotesResponse: WireMessage, Equatable {
-    @Tag(1) case page(SyncNotesPage)
-    @Tag(2) case slotNotOwned
-    @Tag(3) case refused(GroupRefusal)
+    package func matches(_ answer: Answer) -> Bool {
+        answer.items.count == self.request.items.count
+    }
 }

@@ -1,5 +1,6 @@
 import CFuzzing
 import Catalog
+import ClusterClient
 import Cryptography
 import Primitives
 import Wire
@@ -42,7 +43,10 @@ struct MessageCodec {
         let answers = types.compactMap { $0 as? any Query.Type }.compactMap {
             Self.answer(of: $0, besides: known)
         }
-        return (types.map { Self.message($0) } + answers).sorted { $0.name < $1.name }
+        let envelope = Self(
+            name: "wire.ClusterClient.LeaderResponse",
+            recode: Self.message(ProposeResponse.self).recode)
+        return (types.map { Self.message($0) } + answers + [envelope]).sorted { $0.name < $1.name }
     }
 
     private static func zeros(_ count: Int) -> String { String(repeating: "00", count: count) }

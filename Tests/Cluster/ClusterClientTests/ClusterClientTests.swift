@@ -233,7 +233,10 @@ import Wire
     }
 
     @Test func `a malformed answer leaves the outcome unknown`() throws {
-        for bytes in [[], [9, 9], ProposeResponse.applied(at: LogIndex(1), results: []).encoded] {
+        for bytes in [
+            [], [9, 9],
+            LeaderResponse.answer(AppliedCommands(at: LogIndex(1), results: [])).encoded,
+        ] {
             let world = try PlayedWorld()
             try world.start()
             #expect(try world.createBucket("warm").value == .success(.bucketCreated))

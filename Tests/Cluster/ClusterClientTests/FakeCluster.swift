@@ -198,10 +198,7 @@ final class FakeCluster: Peers {
             _ = self.answer(request, at: node)
             throw error
         case .answers(let refusal):
-            return PeerResponse(
-                head: request.kind == MetaCallKind.propose
-                    ? ProposeResponse.refused(refusal).encoded
-                    : QueryResponse.refused(refusal).encoded)
+            return PeerResponse(head: ProposeResponse.refused(refusal).encoded)
         case .answersBytes(let bytes):
             _ = self.answer(request, at: node)
             return PeerResponse(head: bytes)
@@ -246,29 +243,31 @@ final class FakeCluster: Peers {
                 let propose = try ProposeRequest(decoding: request.head)
                 let (index, results) = self.apply(propose.commands, in: group)
                 return PeerResponse(
-                    head: ProposeResponse.applied(at: index, results: results).encoded)
+                    head: LeaderResponse.answer(AppliedCommands(at: index, results: results))
+                        .encoded)
             case MetaCallKind.query:
                 let query = try QueryRequest(decoding: request.head)
                 if let refusal, query.freshness != .local {
-                    return PeerResponse(head: QueryResponse.refused(refusal).encoded)
+                    return PeerResponse(head: QueryRequest.Response.refused(refusal).encoded)
                 }
                 let answer = try CatalogView(store.snapshot()).answer(query.query)
                 return PeerResponse(
-                    fitting: QueryResponse.answer(answer, applied: LogIndex(1)).encoded)
+                    fitting: LeaderResponse.answer(QueryAnswer(answer, applied: LogIndex(1)))
+                        .encoded)
             default:
                 if let refusal {
-                    return PeerResponse(head: BucketKeyResponse.refused(refusal).encoded)
+                    return PeerResponse(head: BucketKeyRequest.Response.refused(refusal).encoded)
                 }
                 let wanted = try BucketKeyRequest(decoding: request.head)
                 let key = [UInt8](repeating: 9, count: 32)
                 let found = try CatalogView(store.snapshot()).answer(.bucket(wanted.bucket))
-                let answer: BucketKeyResponse =
+                let answer: BucketKeyRequest.Response =
                     if case .slotNotOwned = found {
-                        .slotNotOwned
+                        .refused(.slotNotOwned)
                     } else if let bucket = found.found(by: BucketQuery.self) {
-                        .found(bucket.withoutKey, key: key)
+                        .answer(.found(bucket.withoutKey, key: key))
                     } else {
-                        .noSuchBucket
+                        .answer(.noSuchBucket)
                     }
                 return PeerResponse(head: answer.encoded)
             }

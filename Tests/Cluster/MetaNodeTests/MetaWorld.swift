@@ -32,7 +32,7 @@ final class MetaWorld: Sendable {
             let commands = [CatalogCommand(operation: operation).encoded]
             let reply = await self.meta.propose(
                 ProposeRequest(group: GroupID(1), commands: commands))
-            return if case .applied? = reply { true } else { false }
+            return reply?.results != nil
         }
     }
 

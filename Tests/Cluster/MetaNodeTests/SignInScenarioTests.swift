@@ -13,7 +13,7 @@ struct SignInScenarioTests {
     private static func signIn(
         _ user: UserName, releasingAfter delay: Duration, epoch: UInt64,
         on leader: MetaWorld.Process
-    ) async -> ClusterClient.SignIn? {
+    ) async -> SignInResponse? {
         guard let token = TokenHash(sha256: SHA256.hash(Array("\(epoch)".utf8))) else { return nil }
         let loop = leader.environment.loops[0]
         let slots = SlotRange(first: user.slot, last: user.slot)

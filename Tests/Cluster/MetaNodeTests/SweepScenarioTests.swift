@@ -243,7 +243,7 @@ struct SweepScenarioTests {
                 return await process.meta.propose(
                     ProposeRequest(group: Self.group, commands: [command.encoded]))
             }
-            if case .applied(_, [.chunks([.done])]) = answer ?? nil { return }
+            if (answer ?? nil)?.results == [.chunks([.done])] { return }
         }
         throw MetaWorld.Tired(what: "a wrong count")
     }

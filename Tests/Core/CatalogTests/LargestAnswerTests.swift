@@ -30,10 +30,10 @@ private final class LargestAnswers {
         let view =
             copies.map { CatalogView(RepeatingReader(group.store, copies: $0)) } ?? group.view
         let answer = try view.answer(try QueryRequest(decoding: request).query)
-        let response = PeerResponse(fitting: QueryResponse.answer(answer, applied: .zero).encoded)
+        let response = PeerResponse(
+            fitting: LeaderResponse.answer(QueryAnswer(answer, applied: .zero)).encoded)
         #expect(!response.isTooLarge, "\(Q.self)")
-        guard case .answer(let received, _) = try QueryResponse(decoding: response.fittedMessage)
-        else { throw DriveWorld.Refused() }
+        let received = try QueryRequest.Response(decoding: response.fittedMessage).get().answer
         return (try #require(received.found(by: Q.self), "\(Q.self)"), response.fittedMessage.count)
     }
 

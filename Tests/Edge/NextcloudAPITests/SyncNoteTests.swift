@@ -142,9 +142,9 @@ import Wire
                 .transferred(self.outer, ancestors: path), .refused(below: path),
             ], reading: [self.outer.number], below: path, in: self.drive, of: self.device)
         let call = SyncNotesCall(request, to: GroupID(2))
-        let response = SyncNotesResponse.page(self.table.answer(request, in: self.epoch))
+        let response = LeaderResponse.answer(self.table.answer(request, in: self.epoch))
         #expect(try SyncNotesCall(decoding: call.encoded) == call)
-        #expect(try SyncNotesResponse(decoding: response.encoded) == response)
+        #expect(try SyncNotesCall.Response(decoding: response.encoded) == response)
     }
 
     // MARK: Refusals

@@ -95,12 +95,12 @@ final class FakeCluster: Peers, @unchecked Sendable {
                 if !self.losesAnswersOfCommits || self.commits.count == before { return answer }
             case MetaCallKind.query: return try self.answer(QueryRequest(decoding: request.head))
             case MetaCallKind.readIndex:
-                return PeerResponse(head: ReadIndexResponse.index(self.group.index).encoded)
+                return PeerResponse(head: LeaderResponse.answer(self.group.index).encoded)
             case MetaCallKind.follow:
                 return await self.answer(try FollowRequest(decoding: request.head))
             case MetaCallKind.bucketKey:
                 let bucket = try BucketKeyRequest(decoding: request.head).bucket
-                return PeerResponse(head: try self.open(bucket).encoded)
+                return PeerResponse(head: LeaderResponse.answer(try self.open(bucket)).encoded)
             default: break
             }
         } catch let failure as FormatError {
@@ -235,7 +235,7 @@ extension FakeCluster {
         }
         self.queries.append(request.query)
         return PeerResponse(
-            fitting: QueryResponse.answer(answer, applied: self.group.index).encoded)
+            fitting: LeaderResponse.answer(QueryAnswer(answer, applied: self.group.index)).encoded)
     }
 
     private func decide(_ request: ProposeRequest) throws -> PeerResponse {
@@ -249,7 +249,7 @@ extension FakeCluster {
             results += try self.group.apply([command])
         }
         return PeerResponse(
-            head: ProposeResponse.applied(at: LogIndex(1), results: results).encoded)
+            head: LeaderResponse.answer(AppliedCommands(at: LogIndex(1), results: results)).encoded)
     }
 
     private func note(_ operation: CatalogOperation) {

@@ -133,7 +133,7 @@ package struct Testbed: Sendable {
         let reply = await self.cluster.run(on: machine) {
             await meta.propose(ProposeRequest(group: group, commands: [command]))
         }
-        guard case .applied(_, let results) = reply ?? nil, let result = results.first else {
+        guard let result = (reply ?? nil)?.results?.first else {
             throw Timeout(reason: "\(operation) was not applied")
         }
         return result

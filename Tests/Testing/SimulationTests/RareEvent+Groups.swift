@@ -196,7 +196,7 @@ extension Testbed {
                     group: .system,
                     commands: [CatalogCommand(operation: .setGroupTable(set)).encoded]))
         }
-        guard case .applied(_, [.groupTableSet(version: table.version)]) = answer ?? nil else {
+        guard (answer ?? nil)?.results == [.groupTableSet(version: table.version)] else {
             throw Timeout(reason: "\(answer as Any)")
         }
     }

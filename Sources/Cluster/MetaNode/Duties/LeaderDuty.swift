@@ -144,7 +144,7 @@ struct LeaderContext: Sendable {
         if !isUrgent, await self.meta.mustPostponeOwnCommands(in: self.group) { return nil }
         let request = ProposeRequest(
             group: self.group, commands: commands.map { CatalogCommand(operation: $0).encoded })
-        guard case .applied(_, let results) = await self.meta.propose(request),
+        guard let results = await self.meta.propose(request)?.results,
             results.count == commands.count
         else { return nil }
         return results

@@ -45,7 +45,8 @@ struct GroupWaiters {
             return
         }
         for waiter in batch.waiters {
-            waiter.answer?.resume(returning: .applied(at: outcome.index, results: waiter.results))
+            let applied = AppliedCommands(at: outcome.index, results: waiter.results)
+            waiter.answer?.resume(returning: .answer(applied))
         }
     }
 
@@ -149,8 +150,6 @@ struct ReadWaiter {
     let isAppliedFirst: Bool
     let answer: UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>
 }
-
-extension GroupRefusal: Error {}
 
 extension GroupRefusal {
     init(_ refusal: RaftRefusal) {

@@ -19,12 +19,15 @@ extension MetaNode {
         _ request: PeerRequest, from caller: Caller, via forwarder: Caller? = nil
     ) async -> PeerReply {
         let peer = caller.node
-        do throws(FormatError) {
+        do {
             switch request.kind {
             case MetaCallKind.propose:
-                return try await self.answer(
-                    ProposeRequest(decoding: request.head), from: caller, via: forwarder)
-            case MetaCallKind.probe, MetaCallKind.forward, MetaCallKind.forwarded:
+                return try await request.serve {
+                    try await self.answer($0, proposedBy: caller, via: forwarder)
+                }
+            case MetaCallKind.probe:
+                return try await request.serve { try await RoutingCalls(self).probe($0, on: self) }
+            case MetaCallKind.forward, MetaCallKind.forwarded:
                 return try await RoutingCalls(self).answer(request, from: caller)
             case MetaCallKind.clock:
                 self.activity.heard(peer, at: self.environment.now)
@@ -35,32 +38,23 @@ extension MetaNode {
                     to: peer, on: self)
                 return .response(PeerResponse(head: answer.encoded))
             case MetaCallKind.query:
-                let query = try QueryRequest(decoding: request.head)
-                guard CallTable.allows(query: query.query.rules, from: caller) else {
-                    return .forbidden(to: caller)
-                }
-                if let list = (query.query.query as? DeletionsQuery)?.list, list.node == peer {
-                    self.activity.storeAsked(
-                        peer, isDiskFull: list.isDiskFull, at: self.environment.now)
-                }
-                return await self.answer(query)
+                return try await request.serve { try await self.answer($0, askedBy: caller) }
             case MetaCallKind.follow:
                 let answer = await self.answer(try FollowRequest(decoding: request.head))
                 return .response(PeerResponse(fitting: answer.encoded))
-            case MetaCallKind.readIndex:
-                let answer = await self.answer(try ReadIndexRequest(decoding: request.head))
-                return .response(PeerResponse(head: answer.encoded))
+            case MetaCallKind.readIndex: return try await request.serve(self.commitIndex)
             case MetaCallKind.signIn:
-                return await self.secrets.signIns.answer(
-                    try SignInRequest(decoding: request.head), on: self)
+                return try await request.serve {
+                    try await self.secrets.signIns.answer($0, on: self)
+                }
             case MetaCallKind.userCommand:
-                return try await UserCommandCalls(self).answer(
-                    try UserCommandRequest(decoding: request.head))
+                return try await request.serve(UserCommandCalls(self).answer)
             case MetaCallKind.syncNotes:
-                return await SyncNoteCalls.answer(
-                    try SyncNotesCall(decoding: request.head), on: self)
+                return try await request.serve { try await SyncNoteCalls.answer($0, on: self) }
             case MetaCallKind.view:
-                return try await self.snapshotSender.views.answer(request, on: self)
+                return try await request.serve {
+                    try await self.snapshotSender.views.answer($0, on: self)
+                }
             case MetaCallKind.snapshotManifest:
                 return self.snapshotSender.registry.answer(
                     try SnapshotManifestRequest(decoding: request.head), from: peer)
@@ -73,11 +67,7 @@ extension MetaNode {
             default:
                 return try await SecretCalls(self).answer(request)
             }
-        } catch {
-            return .refused(
-                code: MetaCallRefusal.malformed, message: "malformed call \(request.kind): \(error)"
-            )
-        }
+        } catch { return CallFailure(error, serving: request.kind).reply }
     }
 
     /// Receives a one-way envelope of Raft messages.
@@ -108,23 +98,25 @@ extension MetaNode {
     // MARK: Commands
 
     private nonisolated func answer(
-        _ proposal: ProposeRequest, from caller: Caller, via forwarder: Caller?
-    ) async throws(FormatError) -> PeerReply {
+        _ proposal: ProposeRequest, proposedBy caller: Caller, via forwarder: Caller?
+    ) async throws -> AppliedCommands {
         for command in proposal.commands {
             guard try CallTable.allows(command: command, from: caller) else {
-                return .forbidden(to: caller)
+                throw CallFailure(.forbidden(to: caller))
             }
             // A forwarder could name any caller, so it needs the permission too.
             if let forwarder, try !CallTable.allows(command: command, from: forwarder) {
-                return .forbidden(to: forwarder)
+                throw CallFailure(.forbidden(to: forwarder))
             }
         }
-        guard let answer = await self.propose(proposal) else {
-            return .refused(
-                code: MetaCallRefusal.outcomeUnknown,
-                message: "cancelled before the outcome was known")
-        }
-        return .response(PeerResponse(fitting: answer.encoded))
+        return try await self.commit(proposal)
+    }
+
+    /// Like `propose`, for serving a call. Throws a `GroupRefusal` or a `CallFailure`.
+    nonisolated func commit(_ proposal: ProposeRequest) async throws -> AppliedCommands {
+        if let response = await self.propose(proposal) { return try response.get() }
+        throw CallFailure(
+            "cancelled before the outcome was known", code: MetaCallRefusal.outcomeUnknown)
     }
 
     /// Proposes commands in one entry, unless their deadline has passed, and waits for the results.
@@ -160,93 +152,86 @@ extension MetaNode {
     nonisolated func ask<Q: Query>(
         _ query: Q, of group: GroupID, _ freshness: Freshness
     ) async -> Q.Answer? {
-        let request = QueryRequest(group: group, freshness: freshness, query: AnyQuery(query))
-        guard case .success(.answer(let answer, _)) = await self.query(request) else { return nil }
-        return answer.found(by: Q.self)
+        do { return try await self.read(query, of: group, freshness) } catch { return nil }
     }
 
-    private nonisolated func answer(_ request: QueryRequest) async -> PeerReply {
-        switch await self.query(request) {
-        case .success(let answer):
-            let toSend: QueryResponse =
-                switch answer {
-                case .answer(let found, let applied):
-                    .answer(found.withoutSecrets, applied: applied)
-                case .refused: answer
-                }
-            return .response(PeerResponse(fitting: toSend.encoded))
-        case .failure(let error):
-            return .refused(
-                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
+    /// Queries the local replica, and returns `nil` if it finds nothing. Throws as `query` does.
+    nonisolated func read<Q: Query>(
+        _ query: Q, of group: GroupID, _ freshness: Freshness = .linearizable
+    ) async throws -> Q.Answer? {
+        let request = QueryRequest(group: group, freshness: freshness, query: AnyQuery(query))
+        let result = try await self.query(request).answer.result(of: Q.self)
+        guard let result else { throw GroupRefusal.slotNotOwned }
+        return result.found
+    }
+
+    private nonisolated func answer(
+        _ request: QueryRequest, askedBy caller: Caller
+    ) async throws -> QueryAnswer {
+        guard CallTable.allows(query: request.query.rules, from: caller) else {
+            throw CallFailure(.forbidden(to: caller))
         }
+        if let list = (request.query.query as? DeletionsQuery)?.list, list.node == caller.node {
+            self.activity.storeAsked(
+                list.node, isDiskFull: list.isDiskFull, at: self.environment.now)
+        }
+        let found = try await self.query(request)
+        return QueryAnswer(found.answer.withoutSecrets, applied: found.applied)
     }
 
     /// Answers a query without removing the wrapped secrets from the answer.
-    nonisolated func query(_ request: QueryRequest) async -> Result<QueryResponse, StoreError> {
-        guard let state = self.states[request.group] else {
-            return .success(.refused(.noSuchGroup))
-        }
-        guard !self.isFenced(request.group) else {
-            return .success(.refused(.notLeader(hint: nil)))
-        }
+    ///
+    /// - Throws: `GroupRefusal` or `StoreError`.
+    nonisolated func query(_ request: QueryRequest) async throws -> QueryAnswer {
+        guard let state = self.states[request.group] else { throw GroupRefusal.noSuchGroup }
+        guard !self.isFenced(request.group) else { throw GroupRefusal.notLeader(hint: nil) }
         self.counters.queries.add()
         var applied = LogIndex.zero
         switch request.freshness {
-        case .linearizable:
-            switch await self.readIndex(of: request.group) {
-            case .success(let index): applied = index
-            case .failure(let refusal): return .success(.refused(refusal))
-            }
+        case .linearizable: applied = try await self.readIndex(of: request.group).get()
         case .local: break
-        case .leaderLocal:
-            if let refusal = await self.refusalUnlessLeading(request.group) {
-                return .success(.refused(refusal))
-            }
+        case .leaderLocal: try await self.requireLeading(request.group)
         }
-        return await self.answer(request.query, from: state, reached: applied)
+        let answer = try await self.answer(request.query, from: state, reached: applied)
+        return QueryAnswer(answer, applied: applied)
     }
 
     /// Queries a state, and retries on its replacement if it was closed meanwhile. The replacement
     /// must have reached the read index, which a re-added replica may not have.
     private nonisolated func answer(
         _ query: AnyQuery, from state: GroupState, reached: LogIndex
-    ) async -> Result<QueryResponse, StoreError> {
+    ) async throws -> CatalogAnswer {
         if let answer = state.answerFromCache(query) {
             self.counters.queriesFromCache.add()
-            return .success(.answer(answer, applied: reached))
+            return answer
         }
-        let answer = await self.read(query, from: state, reached: reached)
-        if case .failure(.corrupt) = answer {
-            self.spawn { meta in await meta.comparison.verify(state, on: meta) }
+        do { return try await self.read(query, from: state) } catch let error as StoreError {
+            if case .corrupt = error {
+                self.spawn { meta in await meta.comparison.verify(state, on: meta) }
+            }
+            guard let current = self.states[state.group], current.generation > state.generation,
+                current.feed.through ?? .zero >= reached
+            else { throw error }
+            return try await self.answer(query, from: current, reached: reached)
         }
-        guard case .failure = answer, let current = self.states[state.group],
-            current.generation > state.generation,
-            current.feed.through ?? .zero >= reached
-        else { return answer }
-        return await self.answer(query, from: current, reached: reached)
     }
 
     private nonisolated func read(
-        _ query: AnyQuery, from state: GroupState, reached: LogIndex
-    ) async -> Result<QueryResponse, StoreError> {
-        do throws(StoreError) {
-            if let search = query.query as? SearchQuery {
-                let answer = try await self.services.searches.answer(
-                    search, from: state, in: self.environment)
-                return .success(
-                    answer.map { .answer($0, applied: reached) } ?? .refused(.overloaded))
-            }
-            let lane: BlockingLane = query.rules.mayAnswerFromMemory ? .metadata : .scan
-            let answer = try await self.environment.blocking(lane) { () throws(StoreError) in
-                try state.answer(query)
-            }
-            return .success(.answer(answer, applied: reached))
-        } catch { return .failure(error) }
+        _ query: AnyQuery, from state: GroupState
+    ) async throws -> CatalogAnswer {
+        if let search = query.query as? SearchQuery {
+            let answer = try await self.services.searches.answer(
+                search, from: state, in: self.environment)
+            guard let answer else { throw GroupRefusal.overloaded }
+            return answer
+        }
+        let lane: BlockingLane = query.rules.mayAnswerFromMemory ? .metadata : .scan
+        return try await self.environment.blocking(lane) { try state.answer(query) }
     }
 
-    private func refusalUnlessLeading(_ group: GroupID) -> GroupRefusal? {
-        guard let replica = self.groups[group]?.replica else { return .noSuchGroup }
-        return replica.role == .leader ? nil : .notLeader(hint: replica.status.leader)
+    private func requireLeading(_ group: GroupID) throws(GroupRefusal) {
+        guard let replica = self.groups[group]?.replica else { throw .noSuchGroup }
+        guard replica.role == .leader else { throw .notLeader(hint: replica.status.leader) }
     }
 
     /// Waits until this replica has applied every write acknowledged before the call, and returns
@@ -291,11 +276,8 @@ extension MetaNode {
 
     /// Returns the commit index without waiting for it to be applied here. The edge waits for the
     /// replica that it follows.
-    private nonisolated func answer(_ request: ReadIndexRequest) async -> ReadIndexResponse {
-        switch await self.readIndex(of: request.group, isAppliedFirst: false) {
-        case .success(let index): .index(index)
-        case .failure(let refusal): .refused(refusal)
-        }
+    private nonisolated func commitIndex(_ request: ReadIndexRequest) async throws -> LogIndex {
+        try await self.readIndex(of: request.group, isAppliedFirst: false).get()
     }
 }
 

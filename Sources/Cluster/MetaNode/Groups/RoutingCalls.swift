@@ -20,15 +20,11 @@ struct RoutingCalls {
 
     init(_ meta: MetaNode) { self.meta = meta }
 
-    /// Handles a probe or either hop of a forwarded call.
+    /// Handles either hop of a forwarded call.
     ///
     /// - Throws: `FormatError` if the request is malformed.
     func answer(_ request: PeerRequest, from caller: Caller) async throws(FormatError) -> PeerReply
     {
-        if request.kind == MetaCallKind.probe {
-            let answer = await self.answer(try ProbeRequest(decoding: request.head), on: self.meta)
-            return .response(PeerResponse(head: answer.encoded))
-        }
         let call = try ForwardedCall(unwrapping: request)
         if request.kind == MetaCallKind.forward {
             return await self.forward(call, from: caller.node)
@@ -71,13 +67,13 @@ struct RoutingCalls {
 
     // MARK: Contact with leaders
 
-    private func answer(_ probe: ProbeRequest, on meta: isolated MetaNode) -> ProbeResponse {
-        guard let driver = meta.groups[probe.group] else { return .refused(.noSuchGroup) }
+    func probe(_ probe: ProbeRequest, on meta: isolated MetaNode) throws -> LedGroups {
+        guard let driver = meta.groups[probe.group] else { throw GroupRefusal.noSuchGroup }
         let groups = meta.groupOrder.filter {
             meta.leads($0) && self.hasResponsiveLeader($0, on: meta)
         }
-        return groups.contains(probe.group)
-            ? .leading(groups) : .refused(.notLeader(hint: driver.replica.leader))
+        if groups.contains(probe.group) { return LedGroups(groups: groups) }
+        throw GroupRefusal.notLeader(hint: driver.replica.leader)
     }
 
     /// Returns whether the local replica follows a responsive leader, or leads a responsive quorum.

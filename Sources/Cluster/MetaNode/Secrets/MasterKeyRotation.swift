@@ -191,22 +191,15 @@ struct MasterKeyRotation: Sendable {
         if await self.meta.leads(group) {
             return await self.meta.ask(MasterKeysQuery(), of: group, .linearizable)
         }
-        let head = QueryRequest(
-            group: group, freshness: .linearizable, query: AnyQuery(MasterKeysQuery())
-        ).encoded
+        let call = QueryRequest(
+            group: group, freshness: .linearizable, query: AnyQuery(MasterKeysQuery()))
         for node in self.meta.metaNodes where node != self.meta.node {
-            do throws(CallError) {
+            do {
                 let response = try await self.meta.peers.call(
-                    node, PeerRequest(kind: MetaCallKind.query, head: head), lane: .control,
+                    node, call.peerRequest, lane: .control,
                     deadline: self.environment.now + Self.callTimeout)
-                do throws(FormatError) {
-                    let answer = try QueryResponse(decoding: response.fittedMessage)
-                    if case .answer(let found, _) = answer,
-                        let keys = found.found(by: MasterKeysQuery.self)
-                    {
-                        return keys
-                    }
-                } catch { continue }
+                let found = try QueryRequest.Response(decoding: response.fittedMessage).get()
+                if let keys = found.answer.found(by: MasterKeysQuery.self) { return keys }
             } catch { continue }
         }
         return nil

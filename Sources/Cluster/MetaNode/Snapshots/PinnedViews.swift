@@ -20,29 +20,19 @@ final class PinnedViews: Sendable {
 
     private let views = Mutex<[GroupID: Pinned]>([:])
 
-    func answer(_ request: PeerRequest, on meta: MetaNode) async throws(FormatError) -> PeerReply {
-        let call = try ViewCall(decoding: request.head)
-        do throws(StoreError) {
-            let response: ViewResponse
-            switch call.action {
-            case .open(let holder):
-                response = try await self.open(call.group, for: holder, on: meta)
-            case .read(let id, let family, let start):
-                if let view = self.view(id, of: call.group), !meta.isFenced(call.group) {
-                    response = try await meta.environment.blocking(.scan) {
-                        () throws(StoreError) in try Self.rows(of: view, family, from: start)
-                    }
-                } else {
-                    response = .refused(.noSuchGroup)
-                }
-            case .close(let id):
-                self.close(id, of: call.group)
-                response = .rows([])
+    func answer(_ call: ViewCall, on meta: MetaNode) async throws -> ViewResponse {
+        switch call.action {
+        case .open(let holder): return try await self.open(call.group, for: holder, on: meta)
+        case .read(let id, let family, let start):
+            guard let view = self.view(id, of: call.group), !meta.isFenced(call.group) else {
+                throw GroupRefusal.noSuchGroup
             }
-            return .response(PeerResponse(fitting: response.encoded))
-        } catch {
-            return .refused(
-                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
+            return try await meta.environment.blocking(.scan) {
+                try Self.rows(of: view, family, from: start)
+            }
+        case .close(let id):
+            self.close(id, of: call.group)
+            return .rows([])
         }
     }
 
@@ -51,9 +41,9 @@ final class PinnedViews: Sendable {
 
     private func open(
         _ group: GroupID, for holder: UInt64, on meta: MetaNode
-    ) async throws(StoreError) -> ViewResponse {
-        guard let state = meta.states[group] else { return .refused(.noSuchGroup) }
-        if case .failure(let refusal) = await meta.readIndex(of: group) { return .refused(refusal) }
+    ) async throws -> ViewResponse {
+        guard let state = meta.states[group] else { throw GroupRefusal.noSuchGroup }
+        _ = try await meta.readIndex(of: group).get()
         let id = meta.environment.randomNumber()
         let (pinned, view) = try await meta.environment.blocking(.scan) {
             () throws(StoreError) -> (Pinned, GroupView) in
@@ -66,7 +56,7 @@ final class PinnedViews: Sendable {
         }
         // An attempt that its caller has abandoned must not replace the view of the next.
         guard !Task.isCancelled, meta.states[group]?.generation == state.generation else {
-            return .refused(.timedOut)
+            throw GroupRefusal.timedOut
         }
         self.views.withLock { $0[group] = pinned }
         meta.loop.spawn {

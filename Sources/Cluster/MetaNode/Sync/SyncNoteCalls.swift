@@ -1,45 +1,31 @@
 import Catalog
 import ClusterClient
 import Consensus
-import PeerTransport
 import Primitives
 import Wire
 
 /// Serves a group's `SyncNoteTable` on its leader.
 enum SyncNoteCalls {
-    static func answer(_ call: SyncNotesCall, on meta: MetaNode) async -> PeerReply {
+    static func answer(_ call: SyncNotesCall, on meta: MetaNode) async throws -> SyncNotesPage {
         // A listing that a deposed leader took would be a gap in its successor's table. A transfer
         // may be lost, so it doesn't wait for a quorum.
         let isTransfer = call.request.notes.contains(where: \.isTransfer)
-        let found = await meta.query(
-            QueryRequest(
-                group: call.group, freshness: isTransfer ? .leaderLocal : .linearizable,
-                query: AnyQuery(SlotQuery(of: call.request.drive.slot))))
-        let response: SyncNotesResponse
-        switch found {
-        case .success(.answer(let answer, _)):
-            if case .owned(let epoch, _) = answer.found(by: SlotQuery.self) {
-                response = await self.answer(call, in: epoch, on: meta)
-            } else {
-                response = .slotNotOwned
-            }
-        case .success(.refused(let refusal)): response = .refused(refusal)
-        case .failure(let error):
-            return .refused(
-                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
-        }
-        return .response(PeerResponse(fitting: response.encoded))
+        let ownership = try await meta.read(
+            SlotQuery(of: call.request.drive.slot), of: call.group,
+            isTransfer ? .leaderLocal : .linearizable)
+        guard case .owned(let epoch, _) = ownership else { throw GroupRefusal.slotNotOwned }
+        return try await self.answer(call, in: epoch, on: meta)
     }
 
     private static func answer(
         _ call: SyncNotesCall, in epoch: Epoch, on meta: isolated MetaNode
-    ) -> SyncNotesResponse {
+    ) throws(GroupRefusal) -> SyncNotesPage {
         // The table is replaced at the end of the turn in which the role changes.
         guard let driver = meta.groups[call.group], let term = driver.syncNotes?.term,
             meta.leads(call.group, in: term),
             let page = driver.syncNotes?.answer(call.request, in: epoch)
-        else { return .refused(.notLeader(hint: nil)) }
-        return .page(page)
+        else { throw .notLeader(hint: nil) }
+        return page
     }
 }
 

@@ -37,9 +37,9 @@ struct BootstrapEntry: Sendable {
             .map { CatalogCommand(operation: $0).encoded }
         let answer = await meta.propose(ProposeRequest(group: self.group, commands: commands))
         switch answer {
-        case .applied(_, let results):
+        case .answer(let applied):
             // `bootstrapped` shares its tag with `userRemoved`, whose description it would get.
-            let words = results.map {
+            let words = applied.results.map {
                 $0.read(as: Bootstrap.Outcome.self) == .bootstrapped ? "bootstrapped" : "\($0)"
             }
             meta.logger.info(
@@ -88,14 +88,14 @@ struct BootstrapEntry: Sendable {
         let query =
             self.group == .system ? AnyQuery(ClusterQuery()) : AnyQuery(AppliedQuery())
         let request = QueryRequest(group: self.group, freshness: .linearizable, query: query)
-        switch await meta.query(request) {
-        case .success(.answer(.absent, _)): return true
-        case .success(.answer(let answer, _)):
-            return answer.found(by: AppliedQuery.self)?.isBeforeCommands ?? false
-        // The new leader will do it.
-        case .success(.refused(.notLeader)): return false
-        case .success(.refused), .failure: return nil
-        }
+        do {
+            let answer = try await meta.query(request).answer
+            return answer == .absent
+                || answer.found(by: AppliedQuery.self)?.isBeforeCommands == true
+        } catch GroupRefusal.notLeader {
+            // The new leader will do it.
+            return false
+        } catch { return nil }
     }
 }
 

@@ -2,7 +2,6 @@ import Catalog
 import ClusterClient
 import Cryptography
 import IORuntime
-import PeerTransport
 import Primitives
 import Wire
 
@@ -15,24 +14,22 @@ struct UserCommandCalls: Sendable {
     /// The timeout for looking up a session in another group.
     private static let proofTimeout: Duration = .seconds(5)
 
-    func answer(_ request: UserCommandRequest) async throws(FormatError) -> PeerReply {
+    func answer(_ request: UserCommandRequest) async throws -> UserCommandAnswer {
         let command = try CatalogCommand(decoding: request.command)
         let proof: VerifiedCredential?
         do throws(ClusterError) { proof = try await self.proof(by: request.secret) } catch {
-            return .refused(
-                code: MetaCallRefusal.state, message: "cannot verify the session: \(error)")
+            throw CallFailure("cannot verify the session: \(error)")
         }
         guard let proof, command.identity == nil, command.operation.isAllowed(to: proof) else {
-            return .response(PeerResponse(head: UserCommandAnswer.forbidden.encoded))
+            return .forbidden
         }
         let proposal = ProposeRequest(
             group: request.group, commands: [request.command], deadline: request.deadline)
-        guard let answer = await self.meta.propose(proposal) else {
-            return .refused(
-                code: MetaCallRefusal.outcomeUnknown,
-                message: "cancelled before the outcome was known")
+        let result = try await self.meta.commit(proposal).results.first ?? .refused(.malformed)
+        if case .slotNotOwned? = result.read(as: CommandRefusal.self) {
+            throw GroupRefusal.slotNotOwned
         }
-        return .response(PeerResponse(head: UserCommandAnswer.decided(answer).encoded))
+        return .decided(result)
     }
 
     private func proof(by text: String) async throws(ClusterError) -> VerifiedCredential? {

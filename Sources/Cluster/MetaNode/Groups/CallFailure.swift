@@ -1,0 +1,43 @@
+import ClusterClient
+import Cryptography
+import PeerTransport
+import Primitives
+import Wire
+
+/// Why this node can't serve a call. The caller tries another, and an edge finally reports 503.
+struct CallFailure: Error {
+    let reply: PeerReply
+
+    init(_ reply: PeerReply) { self.reply = reply }
+
+    init(_ message: String, code: UInt16 = MetaCallRefusal.state) {
+        self.reply = .refused(code: code, message: message)
+    }
+
+    init(_ error: any Error, serving kind: UInt16) {
+        switch error {
+        case let failure as Self: self = failure
+        case is FormatError:
+            self.init("malformed call \(kind): \(error)", code: MetaCallRefusal.malformed)
+        case UnwrapError.keyMissing(let id):
+            self.init(
+                "this node does not have master key \(id)", code: MetaCallRefusal.masterKeyMissing)
+        case UnwrapError.damaged: self.init("cannot unwrap a stored secret")
+        default: self.init("cannot read the group's state: \(error)")
+        }
+    }
+}
+
+extension PeerRequest {
+    /// Decodes a `LeaderCall`, and responds with what `answer` returns or the `GroupRefusal` that
+    /// it throws.
+    func serve<Call: LeaderCall>(
+        _ answer: (Call) async throws -> Call.Answer
+    ) async throws -> PeerReply {
+        let response: Call.Response
+        do {
+            response = .answer(try await answer(Call(decoding: self.head)))
+        } catch let refusal as GroupRefusal { response = .refused(refusal) }
+        return .response(PeerResponse(fitting: response.encoded))
+    }
+}
