@@ -163,8 +163,8 @@ package final class DriveAccess: Sendable {
             set { self.missingFolders = newValue ? .created : .refused }
         }
         package var precondition = ItemPrecondition.none
-        /// If set, the command is a `SaveFile`. The body must be small enough to be stored inline.
-        package var conditions: SaveFile.Conditions?
+        /// See `PutFile.conditions`.
+        package var conditions: SaveConditions?
         /// If set, the content becomes an old version of the file.
         var imported: ImportedVersion?
         /// Whether an owner's small file is stored without a preflight. A refusal doesn't end a
@@ -298,22 +298,15 @@ package final class DriveAccess: Sendable {
                 file, content, to: upload.path, in: upload.drive, by: subject,
                 missingFolders: upload.missingFolders, precondition: upload.precondition)
             put.imported = upload.imported
+            put.conditions = upload.conditions
             return put
         }
         switch body.content {
         case .row(let row):
-            if let conditions = upload.conditions {
-                return try await bodies.submit(
-                    referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
-                ) { SaveFile(put(.object($0)), if: conditions) }
-            }
             return try await bodies.submit(
                 referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
             ) { put(.object($0)) }
         case .upload(let long):
-            guard upload.conditions == nil else {
-                throw AccessError.broken("a large file has conditions")
-            }
             return try await bodies.submit(
                 put(.upload(long.name.id, revision: long.revision, long.parts)), referencing: long,
                 on: loop, deadline: body.commitDeadline

@@ -204,7 +204,7 @@ enum DriveSamples {
     private static var locks: [AnyCommand] {
         var holder = Subject(ada)
         holder.lockTokens = [self.lockToken]
-        var conditions = SaveFile.Conditions()
+        var conditions = SaveConditions()
         conditions.isCaseSensitive = true
         conditions.lock = self.lockToken
         var stale = conditions
@@ -217,7 +217,7 @@ enum DriveSamples {
         return requests.map {
             AnyCommand(LockItem($0, on: path("f"), in: drive, by: holder, seconds: 60))
         } + [
-            AnyCommand(SaveFile(put, if: conditions)), AnyCommand(SaveFile(put, if: stale)),
+            AnyCommand(put.with(conditions)), AnyCommand(put.with(stale)),
             AnyCommand(RevokeLocks(of: ada, in: drive, keeping: self.subject.teams)),
             AnyCommand(UnlockItem(self.lockToken, on: path("f"), in: drive, by: ada)),
             AnyCommand(FenceWriter(7, at: ItemPath(), in: drive, by: ada)),

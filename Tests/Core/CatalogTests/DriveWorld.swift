@@ -153,3 +153,11 @@ final class DriveWorld {
         }
     }
 }
+
+extension PutFile {
+    func with(_ conditions: SaveConditions) -> PutFile {
+        var put = self
+        put.conditions = conditions
+        return put
+    }
+}

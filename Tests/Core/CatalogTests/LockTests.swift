@@ -86,7 +86,7 @@ import Testing
         let (world, file) = (self.world, path("top/in/a"))
         let plan = FileUpload.Plan(sizeBytes: 9, chunkBytes: 4)
         let commands: [any Command] = [
-            self.put("top/in/a"), SaveFile(self.put("top/in/a"), if: SaveFile.Conditions()),
+            self.put("top/in/a"), self.put("top/in/a").with(SaveConditions()),
             OpenFileUpload(plan, to: file, in: self.drive, by: ada),
             CopyFile(path("c"), to: file, in: self.drive, by: ada),
             SetFileMetadata(
@@ -255,10 +255,10 @@ import Testing
 
     @Test func `saving a file checks the client's conditions, and tells whether it was new`() throws
     {
-        func save(_ text: String, _ change: (inout SaveFile.Conditions) -> Void) -> SaveFile {
-            var conditions = SaveFile.Conditions()
+        func save(_ text: String, _ change: (inout SaveConditions) -> Void) -> PutFile {
+            var conditions = SaveConditions()
             change(&conditions)
-            return SaveFile(self.put(text), if: conditions)
+            return self.put(text).with(conditions)
         }
         let stamp = try self.world.item(path("c"))?.stamp
         #expect(try self.refusal(save("C") { $0.isCaseSensitive = true }) == .changed)

@@ -7,7 +7,7 @@ import Wire
 @Suite struct ScopeTests {
     private static func subject(in value: Any) -> Subject? {
         let fields = Mirror(reflecting: value).children.map(\.value)
-        return fields.compactMap { $0 as? Subject ?? ($0 as? PutFile)?.subject }.first
+        return fields.compactMap { $0 as? Subject }.first
     }
 
     /// Returns a command with another scope, or `nil` if it has no subject.
@@ -46,7 +46,7 @@ import Wire
         #expect(try Self.commands(allowedTo: .viewer) == ["FenceWriter"])
         #expect(
             try Self.commands(allowedTo: .uploader) == [
-                "PutFile", "PutFiles", "SaveFile", "OpenFileUpload", "CompleteFileUpload",
+                "PutFile", "PutFiles", "OpenFileUpload", "CompleteFileUpload",
             ])
         let managers = try Self.commands(allowedTo: .manager)
         #expect(

@@ -24,7 +24,7 @@ import Wire
     @Limit(CatalogLimits.itemDepth) package let folders: [Folder]
     /// Whether neither the item nor any of its ancestors is deleted.
     package let isPresent: Bool
-    /// Whether the path already had a file. Only the outcome of `SaveFile` sets it.
+    /// Whether the path already had a file. Only a `PutFile` with conditions sets it.
     package internal(set) var isReplacement = false
 
     @Wire package struct Folder: WireMessage, Equatable {

@@ -7,15 +7,21 @@ import Wire
     package static let rules = CommandRules(
         tag: 64, scope: .dataGroups, proposer: .edge, grows: true)
 
+    /// The name of the user metadata that holds a file's WebDAV properties.
+    package static let propertiesHeader = "dav-properties"
+
     package let drive: BucketName
     package let subject: Subject
     package let path: ItemPath
     package let missingFolders: MissingFolders
-    package internal(set) var file: NewFile
+    package let file: NewFile
     package let content: FileContent
     package let precondition: ItemPrecondition
     /// If set, the content is stored as an old version instead of the current one.
     package var imported: ImportedVersion?
+    /// If set, the command also does what WebDAV would otherwise look up first: it requires an
+    /// editor, checks these conditions, and keeps the properties of the file that it replaces.
+    package var conditions: SaveConditions?
 
     package init(
         _ file: NewFile, _ content: FileContent, to path: ItemPath, in drive: BucketName,
@@ -44,6 +50,7 @@ import Wire
             return .bucketReplaced
         }
         var found = try tree.view.find(self.path)
+        try self.conditions?.check(self, at: found, in: tree)
         let free = try tree.uploaderDestination(
             for: self.path, found, createsParents: self.missingFolders != .refused,
             sentBy: self.subject)
@@ -81,12 +88,7 @@ import Wire
                 CatalogFamilies.manifests, CatalogKeys.manifest(manifest, in: self.drive),
                 Manifest.parts(parts).row)
         }
-        let head = ObjectHead(
-            version: entry.version, manifest: manifest, isInline: self.content.isInline,
-            sealedFor: tree.sealedFor, size: self.file.size, modified: entry.now,
-            etag: self.file.etag, sha256: self.file.sha256, checksums: self.file.checksums,
-            attributes: self.file.attributes)
-        let stored = StoredFile(head: head, details: self.file.details)
+        let stored = self.stored(as: manifest, over: found.item, in: tree)
         if let upload, !upload.isImplicit {
             let name = UploadName(bucket: self.drive, id: upload.id)
             try entry.uploads.recordCompletion(stored.head, of: upload, in: name)
@@ -96,7 +98,24 @@ import Wire
             stored, at: found, self.missingFolders, by: self.subject,
             mayBeAtomicSave: mayBeAtomicSave)
         try self.writeReceipt(for: outcome, in: entry)
-        return outcome
+        guard self.conditions != nil, case .itemChanged(var place) = outcome else { return outcome }
+        place.isReplacement = found.item != nil
+        return .itemChanged(place)
+    }
+
+    private func stored(
+        as manifest: ManifestID, over replaced: Item?, in tree: DriveTree
+    ) -> StoredFile {
+        var attributes = self.file.attributes
+        if self.conditions != nil, let before = replaced?.file?.head.attributes {
+            attributes.metadata = before.metadata.filter { $0.name == Self.propertiesHeader }
+        }
+        let head = ObjectHead(
+            version: tree.entry.version, manifest: manifest, isInline: self.content.isInline,
+            sealedFor: tree.sealedFor, size: self.file.size, modified: tree.entry.now,
+            etag: self.file.etag, sha256: self.file.sha256, checksums: self.file.checksums,
+            attributes: attributes)
+        return StoredFile(head: head, details: self.file.details)
     }
 
     private func checkLocksAndSpace(at found: FoundPath, in tree: DriveTree) throws {
@@ -156,7 +175,7 @@ extension FoundPath {
     @Limit(32...32) package private(set) var sha256: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject)
     package private(set) var checksums: [ObjectChecksum] = []
-    package internal(set) var attributes = ObjectAttributes()
+    package private(set) var attributes = ObjectAttributes()
     package private(set) var details = FileDetails()
 }
 

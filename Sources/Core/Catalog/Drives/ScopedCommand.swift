@@ -12,7 +12,7 @@ extension ScopedCommand {
     private var isInScope: Bool {
         guard let role = self.subject.scope?.role else { return true }
         switch self {
-        case is PutFile, is PutFiles, is SaveFile, is OpenFileUpload, is CompleteFileUpload:
+        case is PutFile, is PutFiles, is OpenFileUpload, is CompleteFileUpload:
             return role != .viewer
         case is FenceWriter: return role >= .viewer
         case is CopyFile, is CreateFolder, is DeleteItem, is MoveItem, is SetFileMetadata,

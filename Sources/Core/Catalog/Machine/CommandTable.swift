@@ -86,7 +86,6 @@ package enum CommandTable {
         // Drives.
         PutFile.self,
         PutFiles.self,
-        SaveFile.self,
         CreateFolder.self,
         SetProperties.self,
         ChangeFavorites.self,

@@ -5,13 +5,13 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// A `PUT` whose body is stored inline, and whose conditions `SaveFile` can check. It takes one
+/// A `PUT` whose body is stored inline, and whose conditions `PutFile` can check. It takes one
 /// command and no query.
 ///
 /// If the drive refuses the command, `FileMethods` looks the target up and handles the request like
 /// any other. That path has the precise errors, and the cases that need more than one command.
 struct SmallUpload {
-    private var conditions = SaveFile.Conditions()
+    private var conditions = SaveConditions()
     private var precondition = ItemPrecondition.none
 
     /// Returns `nil` unless the request is such a `PUT`.
@@ -40,7 +40,7 @@ struct SmallUpload {
         }
     }
 
-    /// Adds a condition. Returns `false` if `SaveFile` can't check it.
+    /// Adds a condition. Returns `false` if `PutFile` can't check it.
     private mutating func expect(_ condition: IfHeader.Condition) -> Bool {
         guard !condition.isNegated else { return false }
         switch condition.state {

@@ -5,7 +5,7 @@ import Primitives
 /// The properties that clients have set (RFC 4918 §4). A file stores them in its object's user
 /// metadata, and a folder in its row.
 package struct DeadProperties: Equatable {
-    private static let headerName = SaveFile.propertiesHeader
+    private static let headerName = PutFile.propertiesHeader
 
     private(set) var all: [XMLElement] = []
 

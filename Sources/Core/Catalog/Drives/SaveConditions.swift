@@ -1,0 +1,43 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// A WebDAV client's conditions on a `PutFile`, which is refused as `changed` unless they hold.
+@Wire package struct SaveConditions: WireMessage, Equatable {
+    /// Whether an existing file must have the very spelling that the path has.
+    package var isCaseSensitive = false
+    /// The stamp that the file must have.
+    package var stamp: FileStamp?
+    /// A lock that must cover the path.
+    package var lock: LockToken?
+
+    func check(_ put: PutFile, at found: FoundPath, in tree: DriveTree) throws {
+        try tree.view.require(.editor, of: put.subject, on: found.items)
+        if self.isCaseSensitive, let name = found.item?.name, put.path.names.last ?? name != name {
+            throw DriveRefusal.changed
+        }
+        if let stamp, stamp != found.item?.stamp { throw DriveRefusal.changed }
+        if let lock, try !tree.locks.view.covering(found.items).map(\.token).contains(lock) {
+            throw DriveRefusal.changed
+        }
+    }
+}
+
+/// Identifies a file with its content and modification time. Moving the file doesn't change it.
+@Wire package struct FileStamp: WireMessage, Equatable {
+    package let item: ItemNumber
+    package let version: VersionID
+    /// See `FileDetails.modifiedNanoseconds`.
+    package let modifiedMilliseconds: Int64?
+}
+
+extension Item {
+    /// The file's stamp, or `nil` for a folder.
+    package var stamp: FileStamp? {
+        self.file.map { file in
+            FileStamp(
+                item: self.number, version: file.head.version,
+                modifiedMilliseconds: file.details.modifiedNanoseconds.map { $0 / 1_000_000 })
+        }
+    }
+}
