@@ -22,6 +22,8 @@ import Wire
     /// If set, the command also does what WebDAV would otherwise look up first: it requires an
     /// editor, checks these conditions, and keeps the properties of the file that it replaces.
     package var conditions: SaveConditions?
+    /// Only used if the content is an upload.
+    package var blocks = SpanningBlocks()
 
     package init(
         _ file: NewFile, _ content: FileContent, to path: ItemPath, in drive: BucketName,
@@ -74,19 +76,15 @@ import Wire
             try entry.manifests.add(content, as: manifest, in: self.drive)
         case .upload(let id, let revision, let parts, let leftOut):
             let name = UploadName(bucket: self.drive, id: id)
-            // A `FileUpload` has a plan and an owner, which only `CompleteFileUpload` checks.
-            guard try entry.view.progress(of: name)?.revision == revision,
-                try entry.view.fileUpload(name) == nil
-            else {
+            guard try self.mayComplete(name, at: revision, entry.view) else {
                 throw DriveRefusal.noSuchUpload
             }
             manifest = id.manifest
             upload = try entry.view.upload(name)
             try entry.uploads.deleteRows(of: name)
             entry.manifests.queueForSweep(leftOut, of: manifest, in: self.drive)
-            entry.put(
-                CatalogFamilies.manifests, CatalogKeys.manifest(manifest, in: self.drive),
-                Manifest.parts(parts).row)
+            try entry.uploads.discardFileUpload(name)
+            try entry.uploads.assemble(parts, self.blocks, of: name)
         }
         let stored = self.stored(as: manifest, over: found.item, in: tree)
         if let upload, !upload.isImplicit {
@@ -101,6 +99,15 @@ import Wire
         guard self.conditions != nil, case .itemChanged(var place) = outcome else { return outcome }
         place.isReplacement = found.item != nil
         return .itemChanged(place)
+    }
+
+    private func mayComplete(
+        _ name: UploadName, at revision: UInt64, _ view: CatalogView
+    ) throws(StoreError) -> Bool {
+        guard try view.progress(of: name)?.revision == revision else { return false }
+        guard let upload = try view.fileUpload(name) else { return true }
+        // Only `CompleteFileUpload` checks a plan.
+        return upload.plan.isOpenEnded && upload.user == self.subject.user
     }
 
     private func stored(
@@ -174,7 +181,7 @@ extension FoundPath {
     package let etag: ObjectETag
     @Limit(32...32) package private(set) var sha256: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject)
-    package private(set) var checksums: [ObjectChecksum] = []
+    package var checksums: [ObjectChecksum] = []
     package private(set) var attributes = ObjectAttributes()
     package private(set) var details = FileDetails()
 }

@@ -11,3 +11,18 @@ import Wire
     @Limit(32...32) package let sha256: [UInt8]
     package let crc32: UInt32
 }
+
+/// The digests of blocks that consist of several parts of an upload. No edge has seen such a block
+/// arrive, so the one that completes the upload reads it.
+@Wire package struct SpanningBlocks: WireMessage, Equatable {
+    /// The maximum number of blocks that completing an upload reads, which is 4 GiB.
+    package static let maxCount = 1_024
+
+    @Wire package struct Block: WireMessage, Equatable {
+        package let digest: BlockDigest
+        /// The part that ends where the block does.
+        package let lastPart: PartNumber
+    }
+
+    @Limit(Self.maxCount) package var all: [Block] = []
+}

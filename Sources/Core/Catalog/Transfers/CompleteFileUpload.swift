@@ -22,6 +22,7 @@ import Wire
     /// The bytes of a version whose chunks the upload has too. They count only if that version is
     /// the one that the upload replaces.
     package var shared: SharedBytes?
+    package var blocks = SpanningBlocks()
 
     /// See `FileVersion.sharedBytes`.
     @Wire package struct SharedBytes: WireMessage, Equatable {
@@ -74,9 +75,7 @@ import Wire
         let sharedBytes = self.shared.flatMap { $0.version == replaced ? $0.count : nil } ?? 0
         try tree.requireSpace(for: size, at: place, reserved: size, sharedBytes: sharedBytes)
 
-        entry.put(
-            CatalogFamilies.manifests, CatalogKeys.manifest(self.id.manifest, in: self.drive),
-            Manifest.parts(self.parts).row)
+        try entry.uploads.assemble(self.parts, self.blocks, of: name)
         var details = upload.plan.details
         details.contentHash = self.contentHash
         let file = StoredFile(

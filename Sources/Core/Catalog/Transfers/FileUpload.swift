@@ -55,6 +55,10 @@ import Wire
         /// A client-computed hash of all chunk hashes, by which the client can find the upload
         /// again.
         @Limit(32...32) package var fingerprint: [UInt8]?
+        /// Whether the file is described only at the end, by a `PutFile`. Until then the upload takes
+        /// parts of any size, which count against the quota as they arrive. Its `item` and `folder`
+        /// are the item whose editors may send them.
+        package var isOpenEnded = false
 
         /// Returns whether the precondition rules out replacing `item`, or creating the file if it
         /// is `nil`, at every step. Only an upload that declares its content hash is that strict.
@@ -79,10 +83,10 @@ import Wire
             max(1, Int(clamping: (self.sizeBytes + self.chunkBytes - 1) / self.chunkBytes))
         }
 
-        /// Returns the size of a chunk in bytes, or `nil` if its number is out of range.
+        /// Returns the size of a chunk in bytes, or `nil` if the plan has no such chunk.
         package func size(of chunk: PartNumber) -> UInt64? {
             let start = UInt64(chunk.rawValue - 1) * self.chunkBytes
-            guard Int(chunk.rawValue) <= self.chunkCount else { return nil }
+            guard !self.isOpenEnded, Int(chunk.rawValue) <= self.chunkCount else { return nil }
             return min(self.chunkBytes, self.sizeBytes - start)
         }
 
@@ -98,7 +102,7 @@ import Wire
         -> Bool
     {
         self.finished == nil && self.user == user && self.folder == folder
-            && self.name == name && self.plan.fingerprint != nil
+            && self.name == name && self.plan.fingerprint != nil && !self.plan.isOpenEnded
             && self.plan.fingerprint == plan.fingerprint
             && self.plan.sizeBytes == plan.sizeBytes
             && (self.plan.chunkBytes == plan.chunkBytes || plan.details.contentHash != nil)
@@ -124,9 +128,10 @@ extension Uploads {
             FileUploadRows.self, CatalogKeys.fileUpload(name), to: upload?.encoded)
     }
 
-    /// Records the arrival of a chunk, if the upload is a `FileUpload`.
+    /// Records the arrival of a chunk, if the upload is a `FileUpload` that plans its chunks.
     func received(_ chunk: PartNumber, of name: UploadName) throws(StoreError) {
-        guard var upload = try self.entry.view.fileUpload(name), upload.received.insert(chunk)
+        guard var upload = try self.entry.view.fileUpload(name), !upload.plan.isOpenEnded,
+            upload.received.insert(chunk)
         else { return }
         try self.set(upload, name)
     }
@@ -147,6 +152,25 @@ extension Uploads {
             try self.set(upload, name)
         }
         return outcome
+    }
+
+    /// Writes the manifest of a file that consists of an upload's parts, and adds the digests of
+    /// the blocks that span several.
+    func assemble(_ parts: PartTable, _ blocks: SpanningBlocks, of name: UploadName)
+        throws(StoreError)
+    {
+        let (family, manifest) = (CatalogFamilies.manifests, name.id.manifest)
+        self.entry.put(
+            family, CatalogKeys.manifest(manifest, in: name.bucket), Manifest.parts(parts).row)
+        for block in blocks.all {
+            let key = CatalogKeys.part(block.lastPart, of: manifest, in: name.bucket)
+            guard var part = try self.entry.view.row(family, key, as: ManifestPart.self),
+                case .chunks(var chunks) = part.content, let last = chunks.indices.last
+            else { continue }
+            chunks[last].block = block.digest
+            part.content = .chunks(chunks)
+            self.entry.put(family, key, part.row)
+        }
     }
 
     /// Deletes the row of an unfinished `FileUpload`.

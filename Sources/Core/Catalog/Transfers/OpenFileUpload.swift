@@ -10,7 +10,7 @@ import Wire
 
     package let drive: BucketName
     package let subject: Subject
-    /// A folder and a name in it, or a file.
+    /// A folder and a name in it, or a file. For an open-ended plan, any item.
     package let path: ItemPath
     package let createsParents: Bool
     package let plan: FileUpload.Plan
@@ -42,6 +42,7 @@ import Wire
     }
 
     private func open(in tree: DriveTree) throws -> FileUpload {
+        if self.plan.isOpenEnded { return try self.openWithoutDestination(in: tree) }
         var found = try tree.view.find(self.path)
         var later: [ItemName] = []
         let free = try tree.uploaderDestination(
@@ -73,8 +74,9 @@ import Wire
         guard try self.fitsBesideOtherUploads(in: tree) else {
             throw DriveRefusal.quotaExceeded
         }
+        let own = all.count { $0.user == self.subject.user && !$0.plan.isOpenEnded }
         guard all.count < CatalogLimits.fileUploadsPerDrive,
-            free == nil || all.count(where: { $0.user == self.subject.user }) < Self.maxPerUploader
+            free == nil || own < Self.maxPerUploader
         else { throw DriveRefusal.limitReached }
 
         let entry = tree.entry
@@ -86,13 +88,32 @@ import Wire
             item: target?.number ?? tree.allocateNumber(), isNewItem: target == nil,
             folder: (folders.last ?? parent).number, deferredFolders: later, name: name,
             plan: self.plan, base: self.base, opened: entry.now)
+        // An uploader may be anonymous, so only the chunks that they send count against the quota.
+        return try self.add(upload, reservedBytes: free == nil ? self.plan.sizeBytes : 0, to: tree)
+    }
+
+    private func openWithoutDestination(in tree: DriveTree) throws -> FileUpload {
+        let (entry, found) = (tree.entry, try tree.view.find(self.path))
+        try tree.view.require(.editor, of: self.subject, on: found.items)
+        guard let item = found.item else { throw DriveRefusal.noSuchItem }
+        let all = try entry.view.fileUploads(in: self.drive) { _ in true }
+        guard all.count < CatalogLimits.fileUploadsPerDrive else { throw DriveRefusal.limitReached }
+        let upload = FileUpload(
+            id: UploadID(entry.version), user: self.subject.user, item: item.number,
+            isNewItem: false, folder: item.number, name: item.name, plan: self.plan,
+            opened: entry.now)
+        return try self.add(upload, reservedBytes: 0, to: tree)
+    }
+
+    private func add(
+        _ upload: FileUpload, reservedBytes: UInt64, to tree: DriveTree
+    ) throws -> FileUpload {
+        let entry = tree.entry
         try entry.uploads.open(
             Upload(
                 id: upload.id, key: Self.key, sealedFor: tree.sealedFor, opened: entry.now,
                 attributes: self.plan.attributes, checksum: nil, isImplicit: false),
-            // An uploader may be anonymous, so only the chunks that they send count against the
-            // quota.
-            in: self.drive, reservedBytes: free == nil ? self.plan.sizeBytes : 0)
+            in: self.drive, reservedBytes: reservedBytes)
         try entry.uploads.set(upload, UploadName(bucket: self.drive, id: upload.id))
         return upload
     }

@@ -84,7 +84,9 @@ import Wire
         let replaced = try view.row(CatalogFamilies.manifests, key, as: ManifestPart.self)
         let sum = held.adding(-Int64(clamping: replaced?.size ?? 0))
             .adding(Int64(clamping: self.size))
-        guard let file = try view.fileUpload(self.upload) else { return sum }
+        guard let file = try view.fileUpload(self.upload), !file.plan.isOpenEnded else {
+            return sum
+        }
         return min(max(sum, held), file.plan.sizeBytes)
     }
 
