@@ -1839,12 +1839,11 @@ paths:
                 size: {type: integer, minimum: 0, maximum: 43980465111040, example: 5000000}
                 chunk_size:
                   type: integer
-                  minimum: 4194304
-                  multipleOf: 4194304
+                  minimum: 262144
                   nullable: true
                   description: >-
                     Defaults to 4 MiB, or more if the file would have over 10,000 chunks. An upload that is resumed by
-                    its `content_hash` keeps its chunk size
+                    its `content_hash` keeps its chunk size. Files over 4 GiB, and keeping `blocks`, need a multiple of 4 MiB
                 content_hash:
                   type: string
                   nullable: true

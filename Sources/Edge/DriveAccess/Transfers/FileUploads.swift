@@ -93,12 +93,7 @@ package struct FileUploads: Sendable {
             let sha256 = try await Self.sha256(of: source, maxBytes: size)
             return try await self.repeated(chunk, sha256, upload, name, by: subject, loop, deadline)
         }
-        if name.bucket != subject.user.drive {
-            self.drives.require(.writePermission, of: subject) { drives, subject, deadline in
-                _ = try await FileUploads(drives).upload(name, of: subject, deadline: deadline)
-                return true
-            }
-        }
+        self.requirePermission(for: name, of: subject)
         var stated = stated
         stated.sizeBytes = size
         let stored: StoredPart
@@ -126,6 +121,15 @@ package struct FileUploads: Sendable {
         let subject = try await sender.current(deadline: deadline)
         let file = try await self.complete(now, name, by: subject, on: loop, deadline: deadline)
         return (stored.etag, file)
+    }
+
+    /// Stops the request if the subject loses the permission to continue an upload.
+    private func requirePermission(for name: UploadName, of subject: Subject) {
+        guard name.bucket != subject.user.drive else { return }
+        self.drives.require(.writePermission, of: subject) { drives, subject, deadline in
+            _ = try await FileUploads(drives).upload(name, of: subject, deadline: deadline)
+            return true
+        }
     }
 
     /// Handles a chunk that is retried after the upload was completed. Returns `nil` if its content
@@ -221,13 +225,55 @@ package struct FileUploads: Sendable {
         return try await self.drives.all(FileUploadsQuery(of: nil, in: drive), deadline: deadline)
     }
 
+    // MARK: Open-ended uploads (see `FileUpload.Plan.isOpenEnded`)
+
+    /// Stores a part of any size, which is cut off at the drive's free quota.
+    ///
+    /// - Parameter label: The label of the upload's plan.
+    package func store(
+        _ part: PartNumber, of name: UploadName, label: String, _ source: any BodySource,
+        stated: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
+    ) async throws -> ObjectETag {
+        let upload = try await self.upload(name, of: subject, deadline: deadline)
+        guard upload.plan.has(label: label) else { throw DriveRefusal.noSuchUpload }
+        self.requirePermission(for: name, of: subject)
+        let free = try await self.drives.freeBytes(in: name.bucket, deadline: deadline)
+        return try await self.drives.objects.putPart(
+            part, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, stated: stated,
+            freeBytes: free, on: loop, deadline: deadline
+        ).etag
+    }
+
+    /// Turns parts into a file in their own drive, and ends their upload.
+    ///
+    /// - Parameter checksums: Checksums of the whole file that the caller has verified.
+    package func complete(
+        _ parts: UploadParts, as target: DriveAccess.Upload, checksums: [ObjectChecksum] = [],
+        on loop: any EventLoop
+    ) async throws -> LocatedItem {
+        let (table, drive) = (try parts.table(), parts.name.bucket)
+        let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
+        var details = target.details
+        details.contentHash = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)
+        let file = NewFile(
+            size: table.sizeBytes, etag: .combining(parts.kept),
+            checksums: parts.checksums + checksums, attributes: target.attributes, details: details)
+        var put = PutFile(
+            file, .upload(parts.name.id, revision: parts.revision, table, leftOut: parts.leftOut),
+            to: target.path, in: drive, by: target.subject, missingFolders: target.missingFolders,
+            precondition: target.precondition)
+        put.blocks = blocks.spanning
+        return try await self.drives.commit(
+            put, in: drive, deadline: self.drives.objects.callDeadline)
+    }
+
     // MARK: Combining parts
 
     /// Returns the SHA-256 of each stored chunk by number, or `nil` if the upload is no longer
     /// open.
     package func hashes(of name: UploadName, deadline: Instant) async throws -> [Int: [UInt8]]? {
         try await self.parts(of: name, deadline: deadline).map {
-            $0.parts.reduce(into: [:]) { $0[Int($1.number.rawValue)] = $1.sha256 }
+            $0.kept.reduce(into: [:]) { $0[Int($1.number.rawValue)] = $1.sha256 }
         }
     }
 
@@ -248,15 +294,12 @@ package struct FileUploads: Sendable {
         return hashes
     }
 
-    /// Returns all parts and the revision before they were listed, or `nil` if the upload isn't
-    /// open.
-    private func parts(
-        of name: UploadName, deadline: Instant
-    ) async throws -> (parts: [ListedPart], revision: UInt64)? {
+    /// Returns all parts, or `nil` if the upload isn't open.
+    package func parts(of name: UploadName, deadline: Instant) async throws -> UploadParts? {
         do {
             let all = try await self.drives.objects.allParts(
                 of: name.id, in: name.bucket, deadline: deadline)
-            return (all.parts, all.revision)
+            return UploadParts(name: name, revision: all.revision, kept: all.parts)
         } catch AccessError.noSuchUpload { return nil }
     }
 
@@ -266,25 +309,36 @@ package struct FileUploads: Sendable {
         on loop: any EventLoop, deadline: Instant
     ) async throws -> CompleteFileUpload {
         // If another edge has already completed the upload, the group returns the file anyway.
-        let (parts, revision) = try await self.parts(of: name, deadline: deadline) ?? ([], 0)
-        var table = PartTable()
-        for part in parts {
-            guard table.append(part.number, sizeBytes: part.size) else {
-                throw AccessError.broken("the chunks of \(name) are out of order")
-            }
-        }
-        let blocks = FileBlocks(
-            try await self.drives.objects.read(table, of: name, on: loop, deadline: deadline))
-        let contentHash = try await blocks.contentHash()
+        let parts = try await self.parts(of: name, deadline: deadline) ?? UploadParts(name: name)
+        let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
+        let contentHash = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)
         var complete = CompleteFileUpload(
-            name.id, table, revision: revision, etag: .combining(parts), contentHash: contentHash,
-            checksums: ObjectChecksum.crc32(ofParts: parts).map { [$0] } ?? [], to: path,
-            in: name.bucket, by: subject)
-        if !parts.isEmpty, upload.base?.item == upload.item {
+            name.id, try parts.table(), revision: parts.revision, etag: .combining(parts.kept),
+            contentHash: contentHash, checksums: parts.checksums, to: path, in: name.bucket,
+            by: subject)
+        complete.blocks = blocks.spanning
+        if !parts.kept.isEmpty, upload.base?.item == upload.item {
             complete.shared = try await UploadBase(
                 of: upload, name, for: subject, self.drives, on: loop
             )?.bytesShared(with: blocks)
         }
         return complete
+    }
+}
+
+extension FileUpload.Plan {
+    /// Creates an open-ended plan.
+    ///
+    /// - Parameters:
+    ///   - label: The name by which the client's later requests refer to the upload.
+    ///   - chunkBytes: The smallest chunk that the API expects. It isn't enforced.
+    package init(label: String, chunkBytes: UInt64 = 1) {
+        self.init(
+            sizeBytes: 0, chunkBytes: chunkBytes, fingerprint: SHA256.hash(Array(label.utf8)),
+            isOpenEnded: true)
+    }
+
+    package func has(label: String) -> Bool {
+        self.isOpenEnded && self.fingerprint == SHA256.hash(Array(label.utf8))
     }
 }

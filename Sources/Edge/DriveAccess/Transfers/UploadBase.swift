@@ -49,6 +49,9 @@ package struct UploadBase {
     /// - Parameter hashes: The SHA-256 of each block of the new file.
     /// - Returns: The upload with these chunks.
     package func keepBlocks(_ hashes: [[UInt8]]) async throws -> FileUpload {
+        guard self.upload.plan.chunkBytes.isMultiple(of: CatalogLimits.blockBytes) else {
+            return self.upload
+        }
         let wanted = Set(hashes)
         var known: [[UInt8]: FileBlocks.Block] = [:]
         try await FileBlocks(self.reader).forEachRecorded { block in

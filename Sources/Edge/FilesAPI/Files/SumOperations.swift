@@ -35,8 +35,8 @@ enum SumOperations {
         }
         let range = UInt64(offset * Self.blockBytes)..<UInt64((offset + length) * Self.blockBytes)
         var sums = ByteWriter()
-        try await FileBlocks(reader).hashPieces(of: range, pieceBytes: pieceBytes) {
-            PieceSum(crc32c: $0.crc32c, sha256: $0.sha256).encode(into: &sums)
+        try await FileBlocks(reader).hashPieces(of: range, pieceBytes: pieceBytes, crc: .crc32c) {
+            PieceSum(crc32c: $0.crc, sha256: $0.sha256).encode(into: &sums)
         }
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "no-store")

@@ -102,7 +102,7 @@ enum UploadOperations {
         let known = try await unlessRefused {
             try await request.drive(drive).uploads()
                 // The senders of a file request upload in the name of its creator.
-                .filter { $0.plan.details.sender == nil }
+                .filter { $0.plan.details.sender == nil && !$0.plan.isOpenEnded }
         }
         guard drive != subject.user.drive || subject.scope != nil else { return known ?? [] }
         var uploads: [FileUpload] = []

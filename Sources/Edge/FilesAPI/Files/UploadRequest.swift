@@ -59,12 +59,16 @@ struct UploadRequest {
         let size = try UploadOperations.size(document, field: "size")
         let chunkBytes =
             try document.number("chunk_size") ?? FileUploads.chunkBytes(for: size)
-        guard (1...FileUploads.maxBytes).contains(chunkBytes),
+        guard (256 << 10...FileUploads.maxBytes).contains(chunkBytes) else {
+            throw Refusal.invalid(
+                "chunk_size", "chunk_size must be from 256 KiB to \(FileUploads.maxBytes) bytes")
+        }
+        guard
             chunkBytes.isMultiple(of: CatalogLimits.blockBytes)
+                || size <= UInt64(SpanningBlocks.maxCount) * CatalogLimits.blockBytes
         else {
             throw Refusal.invalid(
-                "chunk_size",
-                "chunk_size must be a multiple of 4 MiB, at most \(FileUploads.maxBytes)")
+                "chunk_size", "For a file over 4 GiB, chunk_size must be a multiple of 4 MiB")
         }
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: chunkBytes)
         guard plan.chunkCount <= Int(CatalogLimits.partsPerUpload) else {

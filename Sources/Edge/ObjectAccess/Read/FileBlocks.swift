@@ -7,8 +7,8 @@ import Primitives
 /// The 4 MiB blocks of a file, and their hashes.
 ///
 /// Every write to a drive records a `BlockDigest` with the chunk that ends each block, so hashes
-/// come from the manifest. Blocks without one are read: those of parts that don't begin at a
-/// multiple of 4 MiB, and of inline files.
+/// come from the manifest. Blocks without one are read: those that begin or end inside an
+/// unaligned part, and those of inline files.
 ///
 /// Methods throw an `AccessError` if the manifest or the content can't be read.
 package final class FileBlocks {
@@ -19,6 +19,8 @@ package final class FileBlocks {
 
     private let reader: ObjectReader
     private var cursor: BlockCursor?
+    /// The digests of the blocks that had to be read, and that end with a part.
+    package private(set) var spanning = SpanningBlocks()
 
     /// A block whose hashes were recorded.
     package struct Block: Sendable {
@@ -84,10 +86,12 @@ package final class FileBlocks {
     // MARK: All hashes
 
     /// Returns the file's content hash, or `nil` if that takes more than `maxBlocks` blocks or
-    /// `maxReadBlocks` reads.
-    package func contentHash() async throws(AccessError) -> [UInt8]? {
+    /// `maxReads` reads.
+    package func contentHash(maxReads: Int = FileBlocks.maxReadBlocks) async throws(AccessError)
+        -> [UInt8]?
+    {
         guard self.count <= Self.maxBlocks else { return nil }
-        let page = try await self.page(of: 0..<self.count)
+        let page = try await self.page(of: 0..<self.count, maxReads: maxReads)
         guard page.count == self.count else { return nil }
         return SHA256.hash(try await self.completing(page, from: 0))
     }
@@ -96,13 +100,15 @@ package final class FileBlocks {
     /// any, and at most `limit`.
     package func hashes(from first: Int, limit: Int) async throws(AccessError) -> [UInt8] {
         let indices = (first..<first + limit).clamped(to: 0..<self.count)
-        return try await self.completing(try await self.page(of: indices), from: first)
+        let page = try await self.page(of: indices, maxReads: Self.maxReadBlocks)
+        return try await self.completing(page, from: first)
     }
 
     /// Returns the recorded hash of each block or `nil`, and ends before too many are `nil`.
-    private func page(of indices: Range<Int>) async throws(AccessError) -> [[UInt8]?] {
+    private func page(of indices: Range<Int>, maxReads: Int) async throws(AccessError) -> [[UInt8]?]
+    {
         var page: [[UInt8]?] = []
-        var readsLeft = Self.maxReadBlocks
+        var readsLeft = maxReads
         for index in indices {
             let hash = try await self.recorded(index)?.digest.sha256
             if hash == nil { readsLeft -= 1 }
@@ -122,26 +128,35 @@ package final class FileBlocks {
                 continue
             }
             let range = self.range(ofBlock: index)
-            try await self.hashPieces(of: range, pieceBytes: range.count) { hashes += $0.sha256 }
+            let part = self.reader.parts?.part(at: range.upperBound - 1)
+            try await self.hashPieces(of: range, pieceBytes: range.count, crc: .crc32) { piece in
+                hashes += piece.sha256
+                guard let part, part.range.upperBound == range.upperBound else { return }
+                let digest = BlockDigest(
+                    sizeBytes: UInt32(range.count), sha256: piece.sha256, crc32: piece.crc)
+                self.spanning.all.append(.init(digest: digest, lastPart: part.number))
+            }
         }
         return hashes
     }
 
     // MARK: Reading
 
+    package enum CRC: Sendable { case crc32, crc32c }
+
     /// The hashes of a piece of a file.
     package struct Piece: Sendable {
-        package let crc32c: UInt32
+        package let crc: UInt32
         package let sha256: [UInt8]
     }
 
     /// Reads a range and calls `take` for each `pieceBytes` of it. The last piece may be short.
     /// The content is hashed as it arrives, so memory doesn't grow with the pieces' size.
     package func hashPieces(
-        of range: Range<UInt64>, pieceBytes: Int, _ take: (Piece) -> Void
+        of range: Range<UInt64>, pieceBytes: Int, crc: CRC, _ take: (Piece) -> Void
     ) async throws(AccessError) {
         self.reader.restrict(to: range)
-        var hasher = PieceHasher(pieceBytes: pieceBytes)
+        var hasher = PieceHasher(pieceBytes: pieceBytes, kind: crc)
         while let bytes = try await self.reader.next() {
             let (before, isLast) = (hasher, self.reader.remainingBytes == 0)
             let (after, pieces) = await self.reader.blocks.environment.blocking(.compute) {
@@ -159,11 +174,10 @@ package final class FileBlocks {
 /// Hashes consecutive pieces of equal size.
 private struct PieceHasher: Sendable {
     let pieceBytes: Int
-    private var doneBytes = 0
-    private var crc32c: UInt32 = 0
-    private var digest = SHA256Digest()
-
-    init(pieceBytes: Int) { self.pieceBytes = pieceBytes }
+    let kind: FileBlocks.CRC
+    var doneBytes = 0
+    var crc: UInt32 = 0
+    var digest = SHA256Digest()
 
     /// Returns the pieces that end within `bytes`.
     mutating func update(_ bytes: ArraySlice<UInt8>, isLast: Bool) -> [FileBlocks.Piece] {
@@ -172,12 +186,14 @@ private struct PieceHasher: Sendable {
         while !rest.isEmpty {
             let part = rest.prefix(self.pieceBytes - self.doneBytes)
             rest = rest.dropFirst(part.count)
-            self.crc32c = CRC32C.of(part, after: self.crc32c)
+            self.crc = part.withUnsafeBytes { [kind, crc] in
+                kind == .crc32 ? CRC32.of($0, after: crc) : CRC32C.of($0, after: crc)
+            }
             self.digest.update(part)
             self.doneBytes += part.count
             guard self.doneBytes == self.pieceBytes || (isLast && rest.isEmpty) else { continue }
-            pieces.append(.init(crc32c: self.crc32c, sha256: self.digest.finish()))
-            self = PieceHasher(pieceBytes: self.pieceBytes)
+            pieces.append(.init(crc: self.crc, sha256: self.digest.finish()))
+            self = PieceHasher(pieceBytes: self.pieceBytes, kind: self.kind)
         }
         return pieces
     }
