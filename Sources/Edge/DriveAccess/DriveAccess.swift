@@ -211,7 +211,7 @@ package final class DriveAccess: Sendable {
     }
 
     /// Submits a command that turns the parts of an upload into a file, and queues its thumbnails.
-    package func commit<C: Command>(
+    func commit<C: Command>(
         _ command: C, in drive: BucketName, deadline: Instant
     ) async throws -> LocatedItem where C.Outcome == DriveOutcome {
         let place = try await self.change(command, deadline: deadline)

@@ -8,15 +8,16 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// The textbook API's multipart uploads, whose part sizes only the client knows. They are S3
-/// multipart uploads underneath.
+/// The textbook API's multipart uploads, whose part sizes only the client knows. They are
+/// open-ended `FileUpload`s, labeled with the name of their file.
 enum PartOperations {
-    private static func key(_ document: JSONBody) throws -> ObjectKey {
+    private static func file(_ document: JSONBody) throws -> (name: String, path: ItemPath) {
         let name = try document.requiredText("fileName")
-        guard let key = ObjectKey(name), ItemPath(key: key) != nil, !name.hasByteSuffix("/") else {
+        guard let key = ObjectKey(name), let path = ItemPath(key: key), !name.hasByteSuffix("/")
+        else {
             throw Refusal.invalid("fileName", "fileName must be the path of a file")
         }
-        return key
+        return (name, path)
     }
 
     private static func id(_ document: JSONBody) throws -> UploadID {
@@ -28,20 +29,22 @@ enum PartOperations {
 
     /// `POST /api/initiate-upload {fileName}`.
     static func begin(_ request: FilesRequest) async throws {
-        let (user, key) = (try request.user, try self.key(try await request.document()))
-        let id = try await request.drives.objects.openUpload(
-            of: key, in: user.drive, attributes: ObjectAttributes(), deadline: request.deadline)
+        let (user, file) = (try request.user, try self.file(try await request.document()))
+        let id = try await FileUploads(request.drives).open(
+            FileUpload.Plan(label: file.name), to: ItemPath(), in: user.drive, by: request.subject,
+            createsParents: false, deadline: request.deadline
+        ).id
         await request.respond(.ok, .object([Member("uploadId", .text(id.description))]))
     }
 
     /// `POST /api/get-presigned-url {fileName, uploadId, partNumber}`.
     static func sign(_ request: FilesRequest) async throws {
         let document = try await request.document()
-        let (key, id) = (try self.key(document), try self.id(document))
+        let (file, id) = (try self.file(document), try self.id(document))
         guard let number = try document.number("partNumber"),
             let part = PartNumber(Int(clamping: number))
         else { throw Refusal.invalid("partNumber", "partNumber must be from 1 to 10,000") }
-        let name = String(decoding: PercentCoding.encode(key.utf8), as: UTF8.self)
+        let name = String(decoding: PercentCoding.encode(Array(file.name.utf8)), as: UTF8.self)
         // The name needn't be signed, since the upload accepts only its own.
         let target = try await request.sign(
             [DriveURLs.Target("/api/parts/\(id)/\(part)")], UploadOperations.urlTerms(request))[0]
@@ -53,42 +56,48 @@ enum PartOperations {
         let drive = try request.subject.user.drive
         guard let id = UInt128(request.captures[0], radix: 16),
             let number = Int(request.captures[1]).flatMap({ PartNumber($0) }),
-            let key = request.parameter("fileName").flatMap({ ObjectKey($0) })
+            let label = request.parameter("fileName")
         else { throw Refusal(of: DriveRefusal.noSuchUpload) }
-        var options = PutOptions()
-        options.stated = try PutOptions(request.exchange.head).stated
+        let name = UploadName(bucket: drive, id: UploadID(rawValue: id))
+        let stated = try PutOptions(request.exchange.head).stated
         let body = ExchangeBody(request.exchange)
-        let part: StoredPart
+        let etag: ObjectETag
         do {
-            part = try await DriveObjects(request.drives, for: request.subject).putPart(
-                number, of: UploadID(rawValue: id), of: ObjectName(bucket: drive, key: key), body,
-                options,
+            etag = try await FileUploads(request.drives).store(
+                number, of: name, label: label, body, stated: stated, by: request.subject,
                 on: request.exchange.loop, deadline: request.deadline)
         } catch { throw body.refusal ?? error }
-        await request.respond(.ok) { $0.add(etag: part.etag) }
+        await request.respond(.ok) { $0.add(etag: etag) }
     }
 
     /// `POST /api/complete-upload {fileName, uploadId, parts: [{PartNumber, ETag}]}`.
     static func complete(_ request: FilesRequest) async throws {
         let user = try request.user
         let document = try await request.document(limitBytes: 1 << 20)
-        let (key, id) = (try self.key(document), try self.id(document))
+        let (file, id) = (try self.file(document), try self.id(document))
         let wanted = try self.parts(document)
-        let store = DriveObjects(request.drives, for: try request.subject)
-        let result = try await request.drives.objects.completeUpload(
-            id, of: key, in: user.drive, through: store, on: request.exchange.loop,
-            deadline: request.deadline
-        ) { contents in Self.choose(wanted, from: contents) }
-        switch result {
-        case .failure(let refusal): throw refusal
-        case .success(let file):
-            await request.respond(
-                .ok,
-                .object([
-                    Member("status", .text("uploaded")), Member("size", file.sizeBytes.json),
-                    Member("ETag", .text("\"\(file.etag)\"")),
-                ]))
+        let (uploads, name) = (FileUploads(request.drives), UploadName(bucket: user.drive, id: id))
+        if var parts = try await uploads.parts(of: name, deadline: request.deadline) {
+            let upload = try await uploads.upload(
+                name, of: request.subject, deadline: request.deadline)
+            guard upload.plan.has(label: file.name) else { throw DriveRefusal.noSuchUpload }
+            try self.check(wanted, against: parts.kept)
+            parts.keep(only: wanted.map(\.number))
+            var target = DriveAccess.Upload(to: file.path, in: user.drive, by: try request.subject)
+            target.createsParents = true
+            _ = try await uploads.complete(parts, as: target, on: request.exchange.loop)
         }
+        // The recorded result also answers a client that repeats the call.
+        let objects = request.drives.objects
+        let state = try await objects.upload(
+            id, of: OpenFileUpload.key, in: user.drive, deadline: objects.callDeadline)
+        guard case .completed(let stored) = state else { throw DriveRefusal.noSuchUpload }
+        await request.respond(
+            .ok,
+            .object([
+                Member("status", .text("uploaded")), Member("size", stored.size.json),
+                Member("ETag", .text("\"\(stored.etag)\"")),
+            ]))
     }
 
     private struct Part {
@@ -121,19 +130,12 @@ enum PartOperations {
         return parts
     }
 
-    private static func choose(
-        _ wanted: [Part], from contents: UploadContents
-    ) -> Result<UploadCompletion, Refusal> {
-        let known = Dictionary(uniqueKeysWithValues: contents.parts.map { ($0.number, $0) })
+    private static func check(_ wanted: [Part], against parts: [ListedPart]) throws {
+        let known = Dictionary(uniqueKeysWithValues: parts.map { ($0.number, $0) })
         for part in wanted where known[part.number]?.etag.text != part.etag {
-            return .failure(
-                Refusal(
-                    .conflict, code: "incomplete",
-                    "Part \(part.number) is missing or has a different ETag", field: "parts"))
+            throw Refusal(
+                .conflict, code: "incomplete",
+                "Part \(part.number) is missing or has a different ETag", field: "parts")
         }
-        guard let tag = ObjectETag("\(contents.upload.id)-\(wanted.count)") else {
-            return .failure(Refusal(.internalError))
-        }
-        return .success(UploadCompletion(parts: wanted.map(\.number), etag: tag))
     }
 }
