@@ -11,6 +11,8 @@ package struct FileBatch: Sendable {
         package var bytes: [UInt8]
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
+        /// Checksums of `bytes` to record in addition to the usual ones.
+        package var checksums: [ObjectChecksum] = []
         package var precondition = ItemPrecondition.none
 
         package init(_ bytes: [UInt8], to path: ItemPath) {
@@ -37,7 +39,7 @@ package struct FileBatch: Sendable {
 
     /// The number of batches that one request stores concurrently.
     static let maxConcurrency = 16
-    /// The maximum size of a file in a batch.
+    /// The size up to which a file gains from being in a batch.
     package static let largestFileBytes = 256 << 10
     /// Limits the total size, since the content stays in memory until the command completes.
     private static let maxBytes = 512 << 10
@@ -62,7 +64,7 @@ package struct FileBatch: Sendable {
             || self.distinctNames >= Self.maxDistinctNames
     }
 
-    /// Adds a file of at most `largestFileBytes`. The batch must not be full.
+    /// Adds a file whose chunks fit into one row. The batch must not be full.
     package mutating func add(_ file: File) {
         let previous = self.files.last?.path
         let names = previous?.start == file.path.start ? previous?.names : nil
@@ -139,7 +141,7 @@ extension DriveAccess {
                 try await self.preflight(for: upload, deadline: deadline)
                 return nil
             } catch DriveRefusal.changed {
-                // The file is a single block.
+                // Only a file of a single block is recognized.
                 let hash = SHA256.hash(SHA256.hash(file.bytes))
                 return try await self.findSame(file, hash, in: drive, for: subject, by: deadline)
                     .get()
@@ -215,9 +217,10 @@ extension DriveAccess {
     ) async throws -> [PutFiles.File] {
         let results = await Self.concurrently(files, limit: Self.maxConcurrentWrites) {
             (file) async throws -> PutFiles.File in
-            let (new, body) = try await self.write(
+            var (new, body) = try await self.write(
                 BytesSource(file.bytes), DeclaredBody(sizeBytes: UInt64(file.bytes.count)),
                 file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
+            new.checksums += file.checksums
             // A body this small becomes a multipart upload only after a long wait for memory.
             guard case .row(let row) = body.content else { throw AccessError.overloaded }
             return PutFiles.File(

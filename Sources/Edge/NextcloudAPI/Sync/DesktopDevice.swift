@@ -67,10 +67,13 @@ struct DesktopDevice: SyncDevice {
     }
 
     func didTransfer(_ places: [LocatedItem]) async {
+        await self.note(places.map { .transferred(ItemState($0.item), ancestors: $0.ancestors) })
+    }
+
+    func note(_ transfers: [SyncNote]) async {
         do {
             try await self.notes.send(
-                places.map { .transferred(ItemState($0.item), ancestors: $0.ancestors) },
-                deadline: self.request.exchange.loop.now + Self.transferNoteTimeout)
+                transfers, deadline: self.request.exchange.loop.now + Self.transferNoteTimeout)
         } catch {
             // The transfer has succeeded. Without its note, the items only count as unseen.
         }

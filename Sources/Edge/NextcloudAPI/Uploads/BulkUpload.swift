@@ -1,4 +1,6 @@
 import Catalog
+import ClusterClient
+import Cryptography
 import DriveAccess
 import Formats
 import Gateway
@@ -11,8 +13,6 @@ import WebDAV
 /// `POST /remote.php/dav/bulk`: many small files in one `multipart/related` request. Each part has
 /// its own headers and its own result in the JSON response.
 struct BulkUpload {
-    /// The maximum number of files stored concurrently.
-    private static let maxConcurrency = 16
     /// A batch is stored as soon as it reaches this size.
     private static let maxBatchBytes = 4 << 20
     /// Bounds the size of the response. Clients send 100 files.
@@ -45,8 +45,10 @@ struct BulkUpload {
         /// The path as the client sent it.
         let path: String
         let place: DAVPath
-        let upload: DriveAccess.Upload
-        let bytes: [UInt8]
+        let drive: BucketName
+        /// The file that it replaces, or else its folder.
+        let existing: LocatedItem
+        let content: FileBatch.File
     }
 
     private func serve(_ parts: MultipartDecoder) async throws {
@@ -86,14 +88,15 @@ struct BulkUpload {
                 }
                 do {
                     if let outage { throw outage }
-                    batch.append(try await self.file(part, at: path))
+                    batch.append(try await self.file(part, at: path, after: batch.last))
                 } catch {
                     let problem = DAVProblem(of: error)
                     if problem.status == .unavailable { outage = problem }
                     members.append(.init(path, Self.describe(problem)))
                 }
-                let batchBytes = batch.reduce(0) { $0 + $1.bytes.count }
-                if batch.count == Self.maxConcurrency || batchBytes >= Self.maxBatchBytes {
+                let batchBytes = batch.reduce(0) { $0 + $1.content.bytes.count }
+                if batch.count == CatalogLimits.filesPerCommand || batchBytes >= Self.maxBatchBytes
+                {
                     members += await self.store(batch)
                     batch = []
                 }
@@ -105,7 +108,9 @@ struct BulkUpload {
         }
     }
 
-    private func file(_ part: MultipartDecoder.Part, at path: String) async throws -> File {
+    private func file(_ part: MultipartDecoder.Part, at path: String, after previous: File?)
+        async throws -> File
+    {
         let place = try await self.request.locate(inTree: path)
         guard case .item(let drive, let item) = place.place, !place.isTreeRoot else {
             throw DAVProblem.notFound
@@ -113,74 +118,86 @@ struct BulkUpload {
         guard !ObjectAttributes.isEncoding(part.headers["content-encoding"] ?? "") else {
             throw DAVProblem(Refusal.encodedContent)
         }
-        var upload = DriveAccess.Upload(to: item, in: drive, by: self.request.subject)
-        upload.precondition = .absent
+        var content = FileBatch.File(part.bytes, to: item)
+        let existing: LocatedItem
         if let etag = part.headers["if-match"] {
             let target = try await self.request.target(place, withFolder: false)
-            guard let present = target.item, "\"\(present.davETag)\"" == etag else {
+            guard let present = target.place, "\"\(present.item.davETag)\"" == etag else {
                 throw DAVProblem.failed
             }
-            upload.precondition = target.precondition
-            upload.attributes.metadata = DeadProperties(of: present).headers
+            existing = present
+            content.precondition = target.precondition
+            content.attributes.metadata = DeadProperties(of: present.item).headers
+        } else {
+            existing = try await self.folder(of: item, in: drive, after: previous)
+            // A longer path would make the batch recreate a folder that has just been deleted.
+            content.path = ItemPath(from: existing.item.number, item.names.suffix(1))
+            content.precondition = .absent
         }
-        upload.stated.sizeBytes = UInt64(part.bytes.count)
-        upload.details.modifiedNanoseconds = try FileMethods.modified(
+        content.details.modifiedNanoseconds = try FileMethods.modified(
             part.headers["x-file-mtime"])
         if let sum = part.headers["x-file-md5"], !sum.isEmpty {
             let digits = sum.split(separator: ":").last.map(String.init) ?? ""
             guard let digest = Hex.decode(digits), digest.count == 16 else {
                 throw DAVProblem.malformed("X-File-MD5 is not a valid MD5 digest")
             }
-            upload.stated.md5 = digest
+            guard digest == MD5.hash(part.bytes) else { throw AccessError.bodyMismatch(.md5) }
         }
-        return File(path: path, place: place, upload: upload, bytes: part.bytes)
+        content.checksums = [ObjectChecksum(algorithm: .sha1, value: SHA1.hash(part.bytes))]
+        return File(path: path, place: place, drive: drive, existing: existing, content: content)
+    }
+
+    /// Looks up a new file's folder, unless the previous file has the same.
+    private func folder(
+        of path: ItemPath, in drive: BucketName, after previous: File?
+    ) async throws -> LocatedItem {
+        if let previous, previous.content.precondition == .absent,
+            case .item(drive, let other) = previous.place.place, other.start == path.start,
+            other.names.dropLast() == path.names.dropLast()
+        {
+            return previous.existing
+        }
+        let above = ItemPath(from: path.start, path.names.dropLast())
+        guard let found = try await self.request.find(above, in: drive) else {
+            throw DriveRefusal.noSuchItem
+        }
+        return found.place
     }
 
     // MARK: Storing
 
-    private func store(_ files: [File]) async -> [JSONValue.Member] {
-        let (drives, loop, deadline) = (
-            self.request.drives, self.request.exchange.loop, self.request.deadline
-        )
-        let results = await withTaskGroup(of: (Int, Result<LocatedItem, any Error>).self) {
-            group in
-            for (place, file) in files.enumerated() {
-                group.addTask {
-                    do {
-                        let stored = try await drives.store(
-                            SHA1Body(BytesSource(file.bytes)), file.upload, on: loop,
-                            deadline: deadline)
-                        return (place, .success(stored))
-                    } catch { return (place, .failure(error)) }
-                }
-            }
-            var results: [Int: Result<LocatedItem, any Error>] = [:]
-            for await (place, result) in group { results[place] = result }
-            return results
-        }
+    private func store(_ all: [File]) async -> [JSONValue.Member] {
         var members: [JSONValue.Member] = []
-        var transferred: [BucketName: [LocatedItem]] = [:]
-        for (place, file) in files.enumerated() {
-            if case .success(let stored) = results[place] {
-                transferred[file.upload.drive, default: []].append(stored)
-            }
-            let result =
-                switch results[place] {
-                case .success(let stored): self.describe(stored, file)
-                case .failure(let failure): Self.describe(await self.problem(failure, file))
-                case nil: Self.describe(.failed)
+        for (drive, files) in Dictionary(grouping: all, by: \.drive).sorted(by: { $0.key < $1.key })
+        {
+            let results = await self.request.drives.store(
+                files.map(\.content), in: drive, by: self.request.subject,
+                on: self.request.exchange.loop, deadline: self.request.deadline)
+            var transferred: [SyncNote] = []
+            for (file, result) in zip(files, results) {
+                do {
+                    guard case .stored(let new, _) = try result.get() else {
+                        throw DriveRefusal.changed
+                    }
+                    let state = ItemState(
+                        new.number, revision: new.change, change: new.change, isFolder: false)
+                    let folders = file.existing.ancestors.filter { $0 != new.number }
+                    transferred.append(.transferred(state, ancestors: folders + [new.number]))
+                    members.append(.init(file.path, self.describe(new, file)))
+                } catch {
+                    members.append(.init(file.path, Self.describe(await self.problem(error, file))))
                 }
-            members.append(.init(file.path, result))
-        }
-        for (drive, places) in transferred.sorted(by: { $0.key < $1.key }) {
-            await self.request.device(in: drive)?.didTransfer(places)
+            }
+            if !transferred.isEmpty, let device = self.request.device(in: drive) as? DesktopDevice {
+                await device.note(transferred)
+            }
         }
         return members
     }
 
     /// Returns the error that a `PUT` of the file would have produced.
     private func problem(_ failure: any Error, _ file: File) async -> DAVProblem {
-        guard failure as? DriveRefusal == .changed, file.upload.precondition == .absent else {
+        guard failure as? DriveRefusal == .changed, file.content.precondition == .absent else {
             return DAVProblem(of: failure)
         }
         do {
@@ -192,14 +209,16 @@ struct BulkUpload {
 
     /// Returns the result for a stored file. Without `permissions`, the client assumes that it has
     /// none, and deletes and uploads files again instead of renaming them.
-    private func describe(_ stored: LocatedItem, _ file: File) -> JSONValue {
-        let id = self.request.syncID(of: stored.item, in: file.upload.drive)
-        let view = ItemView(
-            stored.item, id: id, owner: stored.owner, role: stored.role,
-            mount: file.place.mount)
+    private func describe(_ stored: PutFiles.Stored, _ file: File) -> JSONValue {
+        let id = SyncID(stored.number, in: file.drive, isOwn: file.drive == self.request.user.drive)
+        let stamp = FileStamp(
+            item: stored.number, version: stored.change,
+            modifiedMilliseconds: file.content.details.modifiedNanoseconds.map { $0 / 1_000_000 })
+        let permissions = ItemView.permissions(
+            of: stored.number, isFolder: false, file.existing.role, in: file.place.mount)
         return [
-            "error": false, "etag": .text(stored.item.davETag), "OC-FileID": .text(id.text),
-            "fileid": .text(id.text), "permissions": .text(view.permissions),
+            "error": false, "etag": .text(stamp.etag), "OC-FileID": .text(id.text),
+            "fileid": .text(id.text), "permissions": .text(permissions),
             "X-OC-MTime": "accepted",
         ]
     }

@@ -81,7 +81,7 @@ struct SmallUpload {
 
 extension FileStamp {
     /// The file's ETag in WebDAV, without quotes.
-    var etag: String {
+    package var etag: String {
         let date = self.modifiedMilliseconds.map { "-" + String($0, radix: 36) }
         return "\(self.item)-\(self.version)\(date ?? "")"
     }

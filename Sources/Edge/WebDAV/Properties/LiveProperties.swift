@@ -38,9 +38,6 @@ package struct ItemView {
     }
 
     var isTop: Bool { self.item.number == .root }
-    private var isMount: Bool {
-        self.mount.map { $0.item.number == self.item.number } ?? false
-    }
 
     /// The value of `oc:permissions`.
     ///
@@ -48,25 +45,32 @@ package struct ItemView {
     /// create folders and `R` share. `S` marks a share, and `M` a team drive, which some clients
     /// ask about before they download it.
     package var permissions: String {
+        Self.permissions(
+            of: self.item.number, isFolder: self.item.isFolder, self.role, in: self.mount)
+    }
+
+    package static func permissions(
+        of item: ItemNumber, isFolder: Bool, _ role: DriveRole, in mount: MountedItem?
+    ) -> String {
         var flags =
-            switch self.mount?.origin {
+            switch mount?.origin {
             case nil: ""
             case .share, .teamShare: "S"
             case .teamDrive: "M"
             }
-        if self.role == .manager { flags += "R" }
+        if role == .manager { flags += "R" }
         // Uploaders can't read anything.
-        guard self.role >= .viewer else { return flags }
+        guard role >= .viewer else { return flags }
         flags += "G"
-        if let mount, self.isMount {
+        if let mount, mount.item.number == item {
             // A user can rename a mount, and remove a share. Desktop clients rename a top-level
             // folder only if they may move it; otherwise they move its contents out of its drive.
             flags += mount.origin == .share ? "DNV" : "NV"
-        } else if self.role >= .editor, !self.isTop {
+        } else if role >= .editor, item != .root {
             flags += "DNV"
         }
-        guard self.role >= .editor else { return flags }
-        return flags + (self.item.isFolder ? "CK" : "W")
+        guard role >= .editor else { return flags }
+        return flags + (isFolder ? "CK" : "W")
     }
 }
 
