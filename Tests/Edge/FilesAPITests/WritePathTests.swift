@@ -1,5 +1,7 @@
+import Cryptography
 import Formats
 import HTTPSyntax
+import Primitives
 import SimulatedAPI
 import Testing
 
@@ -7,10 +9,13 @@ import Testing
 @Suite struct WritePathTests {
     private enum Method: CaseIterable {
         case put, resumable, webDAV, nextcloud, nextcloudChunks, s3, s3Multipart
-        case textbookForm, textbookChunks, textbookParts
+        case textbookForm, textbookChunks, textbookHashes, textbookParts
+        case batch, nextcloudBulk, nextcloudChunksWithoutDestination, s3Form
 
         /// The methods that can name another drive than the user's own.
-        static let shared: [Method] = [.put, .resumable, .webDAV, .s3, .s3Multipart]
+        static let shared: [Method] = [
+            .put, .resumable, .webDAV, .s3, .s3Multipart, .s3Form, .batch,
+        ]
     }
 
     /// Too large to be stored inline.
@@ -30,6 +35,17 @@ import Testing
         case .webDAV: return try await put("/dav/\(path)")
         case .nextcloud: return try await put("/remote.php/dav/files/\(path)")
         case .nextcloudChunks: return try await self.uploadChunks(to: name, as: user)
+        case .nextcloudChunksWithoutDestination:
+            return try await self.uploadChunks(to: name, as: user, announcesDestination: false)
+        case .nextcloudBulk: return try await self.postBulk(name, as: user)
+        case .s3Form: return try await self.postForm(name, to: drive, as: user)
+        case .batch:
+            let list: JSONValue = [
+                "changes": [["action": "put", "path": .text(path), "size": size]]
+            ]
+            return try await user.request(
+                "POST batch", body: list.line + self.content,
+                headers: ["Content-Type": "application/octet-stream"])
         case .s3: return try await put("/\(path)")
         case .resumable:
             let begun = try await user.request("POST uploads", ["path": .text(path), "size": size])
@@ -47,31 +63,77 @@ import Testing
         case .textbookForm:
             let form = Form.body(files: [(name, self.content)])
             return try await user.request("POST /files", body: form, headers: Form.headers)
-        case .textbookChunks:
-            let begun = try await user.request(
-                "POST /files/upload", ["metadata": ["name": .text(name), "size": size]])
+        case .textbookChunks, .textbookHashes:
+            let file: JSONValue = ["name": .text(name), "size": size]
+            let chunks: JSONValue = ["chunks": [["id": .text(self.content.sha256), "size": size]]]
+            let begun =
+                try await method == .textbookChunks
+                ? user.request("POST /files/upload", ["metadata": file])
+                : user.request("POST /files/presigned-url", file.with(chunks))
             guard begun.status.isSuccess else { return begun }
             return try await put("uploads/\(begun.string("upload_id"))/chunks/1")
-        case .textbookParts:
-            let file: JSONValue = ["fileName": .text(name)]
-            let begun = try await user.expect(200, "POST /api/initiate-upload", file).json.with(
-                file)
-            let part = try await put("/api/parts/\(begun.string("uploadId"))/1?fileName=\(name)")
-            guard part.status.isSuccess else { return part }
-            let parts: JSONValue = ["parts": [["PartNumber": 1, "ETag": .text(self.content.md5)]]]
-            return try await user.request("POST /api/complete-upload", begun.with(parts))
+        case .textbookParts: return try await self.uploadParts(to: name, as: user)
         }
     }
 
-    private static func uploadChunks(to path: String, as user: APIClient) async throws
-        -> APIResponse
-    {
-        let folder = "/remote.php/dav/uploads/\(user.name)/u"
+    private static func uploadParts(
+        _ parts: [[UInt8]] = [Self.content], to name: String, as user: APIClient
+    ) async throws -> APIResponse {
+        let file: JSONValue = ["fileName": .text(name)]
+        let begun = try await user.expect(200, "POST /api/initiate-upload", file).json.with(file)
+        var list: [JSONValue] = []
+        for (number, bytes) in zip(1..., parts) {
+            let part = try await user.request(
+                "PUT /api/parts/\(begun.string("uploadId"))/\(number)?fileName=\(name)", body: bytes
+            )
+            guard part.status.isSuccess else { return part }
+            list.append(["PartNumber": .integer(number), "ETag": .text(bytes.md5)])
+        }
+        return try await user.request(
+            "POST /api/complete-upload", begun.with(["parts": .array(list)]))
+    }
+
+    private static func uploadChunks(
+        _ chunks: [[UInt8]] = [Self.content], to path: String, as user: APIClient,
+        announcesDestination: Bool = true
+    ) async throws -> APIResponse {
+        let folder = "/remote.php/dav/uploads/\(user.name)/\(Array(path.utf8).md5)"
         let headers = ["Destination": "/remote.php/dav/files/\(user.name)/\(path)"]
-        try await user.expect(201, "MKCOL \(folder)", headers: headers)
-        let chunk = try await user.request("PUT \(folder)/1", body: self.content)
-        guard chunk.status.isSuccess else { return chunk }
+        try await user.expect(201, "MKCOL \(folder)", headers: announcesDestination ? headers : [:])
+        for (number, bytes) in zip(1..., chunks) {
+            let chunk = try await user.request("PUT \(folder)/\(number)", body: bytes)
+            guard chunk.status.isSuccess else { return chunk }
+        }
         return try await user.request("MOVE \(folder)/.file", headers: headers)
+    }
+
+    private static func postBulk(
+        _ name: String, _ bytes: [UInt8] = Self.content, as user: APIClient
+    ) async throws -> APIResponse {
+        let head = "--b\r\nContent-Length: \(bytes.count)\r\nX-File-Path: /\(name)\r\n\r\n"
+        return try await user.request(
+            "POST /remote.php/dav/bulk",
+            body: Array(head.utf8) + bytes + Array("\r\n--b--\r\n".utf8),
+            headers: ["Content-Type": "multipart/related; boundary=b"])
+    }
+
+    private static func postForm(
+        _ name: String, to drive: String, as user: APIClient
+    ) async throws -> APIResponse {
+        let key = try await user.expect(201, "POST access-keys")
+        let document: JSONValue = [
+            "expiration": "2099-01-01T00:00:00Z",
+            "conditions": [["bucket": .text(drive)], ["key": .text(name)]],
+        ]
+        let policy = Base64.encode(document.line)
+        let signature = HMACSHA1.authenticate(
+            Array(policy.utf8), key: Array(key.string("secret").utf8))
+        let fields = [
+            ("key", name), ("policy", policy), ("AWSAccessKeyId", key.string("id")),
+            ("signature", Base64.encode(signature)),
+        ]
+        let form = Form.body(fields: fields, files: [(name, self.content)])
+        return try await user.anonymous.request("POST /\(drive)", body: form, headers: Form.headers)
     }
 
     private static func expectStored(by methods: [Method], in drive: String, as user: APIClient)
@@ -100,7 +162,13 @@ import Testing
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
             for method in Method.allCases {
                 let response = try await Self.upload(by: method, to: "ben", as: ben)
-                expectEqual(response.status, .insufficientStorage, "\(method)")
+                if method == .batch {
+                    response.value("results.0.problem").has(["status": 507])
+                } else if method == .nextcloudBulk {
+                    response.has(["/\(method)": ["error": true]])
+                } else {
+                    expectEqual(response.status, .insufficientStorage, "\(method)")
+                }
             }
             try await ben.get("me").has(["drive": ["file_bytes": 0, "upload_bytes": 0]])
         }
@@ -112,6 +180,61 @@ import Testing
             try await ada.createTeam((ben, "editor"))
             try await ben.wait(.seconds(2))
             try await Self.expectStored(by: Method.shared, in: "crew", as: ben)
+        }
+    }
+
+    @Test(arguments: [256 << 10, 1_000_000])
+    func `small parts give a file the digests of a plain PUT`(partBytes: Int) throws {
+        try APIClient.run { _, ben in
+            let content = [UInt8].large([UInt8].blockBytes + 300_000)
+            let parts = content.chunks(of: partBytes)
+            let plain = try await ben.expect(201, "PUT content/ben/plain", body: content)
+            let sums = try await ben.get("files/\(plain.string("id"))/sums").value("blocks")
+            let plan: JSONValue = [
+                "path": "ben/v1", "size": .integer(content.count),
+                "chunk_size": .integer(partBytes),
+            ]
+            let id = try await ben.expect(201, "POST uploads", plan).string("id")
+            for (number, part) in zip(1..., parts) {
+                try await ben.expect(200, "PUT uploads/\(id)/chunks/\(number)", body: part)
+            }
+            _ = try await Self.uploadChunks(parts, to: "nextcloud", as: ben)
+            _ = try await Self.uploadParts(parts, to: "textbook", as: ben)
+            let longer = Base64.encode((content + [1]).chunks().flatMap { SHA256.hash($0) })
+            for name in ["v1", "nextcloud", "textbook"] {
+                let file = try await ben.get("files?path=ben/\(name)")
+                file.has(["content_hash": plain.value("content_hash")])
+                try await ben.get("files/\(file.string("id"))/sums").has(["blocks": sums])
+                // A later version can keep a block that consists of whole parts.
+                let edit: JSONValue = [
+                    "file_id": file.value("id"), "size": .integer(content.count + 1),
+                    "blocks": .text(longer),
+                    "base": ["file_id": file.value("id"), "version_id": file.value("version_id")],
+                ]
+                try await ben.expect(201, "POST uploads", edit)
+                    .has(["missing": [[partBytes == 256 << 10 ? 2 : 1, 2]]])
+            }
+        }
+    }
+
+    @Test func `a bulk upload takes a file of several blocks`() throws {
+        try APIClient.run { _, ben in
+            let content = [UInt8].large([UInt8].blockBytes + 1)
+            try await Self.postBulk("a", content, as: ben).has(["/a": ["error": false]])
+            expectTrue(try await ben.get("content/ben/a").body == content)
+        }
+    }
+
+    @Test func `chunks without a destination count against the sender's drive`() throws {
+        try APIClient.run { _, ben in
+            let folder = "/remote.php/dav/uploads/ben/u"
+            try await ben.expect(201, "MKCOL \(folder)")
+            for number in [1, 2, 2] {
+                try await ben.expect(201, "PUT \(folder)/\(number)", body: Self.content)
+            }
+            try await ben.get("me").has(["drive": ["upload_bytes": 40_000]])
+            try await ben.expect(204, "DELETE \(folder)")
+            try await ben.get("me").has(["drive": ["upload_bytes": 0]])
         }
     }
 
