@@ -267,6 +267,9 @@ let all: [Target] = [
         """),
 
     module(
+        "Sources/Testing/APITesting",
+        "Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing"),
+    module(
         "Sources/Testing/ChaosKit",
         """
         ChunkProtocol Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime
@@ -274,20 +277,18 @@ let all: [Target] = [
         """),
     module("Sources/Testing/RaftSimulation", "Consensus Primitives"),
     module("Sources/Testing/Linearizability", "Formats Primitives"),
-    module(
-        "Sources/Testing/SimulatedRuntime",
-        "CHooks CSimulation Cryptography IORuntime OrderedStorage Primitives"),
+    module("Sources/Testing/SimulatedRuntime", "Cryptography IORuntime OrderedStorage Primitives"),
     module(
         "Sources/Testing/Simulation",
         """
-        CacheNode Catalog ChunkStore ClusterClient Consensus Cryptography EdgeNode FileClient
-        HTTPSyntax HTTPTransport IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage
+        APITesting CacheNode Catalog ChunkStore ClusterClient Consensus Cryptography EdgeNode
+        FileClient HTTPTransport IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage
         Placement Primitives Signing SimulatedRuntime StoreNode Telemetry Wire
         """),
     module(
         "Sources/Testing/Workloads",
         """
-        Backup Catalog ClusterClient Cryptography Export FileClient Formats HTTPSyntax HTTPTransport
+        APITesting Backup Catalog ClusterClient Cryptography Export FileClient Formats HTTPSyntax
         Health IORuntime MetaNode Node ObjectAccess Primitives SimulatedRuntime Simulation SyncAgent
         Telemetry
         """),
@@ -300,11 +301,11 @@ let all: [Target] = [
     program(
         "Sources/Testing/holdfast-fuzz",
         """
-        Backup CFuzzing CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient Compression
-        Consensus Cryptography Delta EdgeNode FileClient Formats HTTPSyntax HTTPTransport Health
-        IORuntime MetaNode NextcloudAPI Node ObjectAccess OrderedStorage PeerTransport Placement
-        Primitives S3API Settings Signing SimulatedRuntime Simulation SyncAgent SyncPlan Telemetry
-        WebDAV Wire Workloads
+        APITesting Backup CFuzzing CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient
+        Compression Consensus Cryptography Delta EdgeNode FileClient Formats HTTPSyntax
+        HTTPTransport Health IORuntime MetaNode NextcloudAPI Node ObjectAccess OrderedStorage
+        PeerTransport Placement Primitives S3API Settings Signing SimulatedRuntime Simulation
+        SyncAgent SyncPlan Telemetry WebDAV Wire Workloads
         """),
     program(
         "Sources/Testing/holdfast-simulate",
@@ -314,7 +315,7 @@ let all: [Target] = [
     module(
         "Tests/Support/SimulatedAPI",
         """
-        Catalog CatalogNames ClusterClient Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
+        APITesting Catalog CatalogNames ClusterClient Cryptography DriveAccess Formats HTTPSyntax
         IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedRuntime Simulation Wire
         """),
     module("Tests/Support/StoreContract", "OrderedStorage Primitives"),
@@ -472,15 +473,15 @@ let all: [Target] = [
         "Tests/Testing/SimulationTests",
         """
         CacheNode Catalog CatalogNames ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
-        DriveAccess FileClient Formats HTTPSyntax HTTPTransport Health IORuntime Linearizability
-        MetaNode Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
-        SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
+        DriveAccess FileClient Formats HTTPSyntax Health IORuntime Linearizability MetaNode Node
+        ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI SimulatedRuntime
+        Simulation StoreNode Telemetry TestSupport Wire
         """),
     tests(
         "Tests/Testing/WorkloadsTests",
         """
-        Catalog FileClient Formats IORuntime Primitives SimulatedRuntime Simulation SyncAgent
-        Telemetry TestSupport Workloads
+        APITesting Catalog FileClient Formats IORuntime Primitives SimulatedRuntime Simulation
+        SyncAgent Telemetry TestSupport Workloads
         """),
     tests("Tests/Tidy", "TestSupport", data: ["banned-terms.txt"]),
 ]

@@ -1,3 +1,4 @@
+import APITesting
 import CFuzzing
 import Compression
 import Cryptography
@@ -51,14 +52,14 @@ final class APISession: @unchecked Sendable {
             }
             session.requestCount += 1
             guard let response = session.send(input) else { return .init(isAccepted: false) }
-            if response.status == 500 { holdfast_fuzz_fail("answered 500: \(response.text)") }
+            if response.statusCode == 500 { holdfast_fuzz_fail("answered 500: \(response.text)") }
             // An input is kept if its first words are new among those that succeeded.
             let start = response.isSuccess ? Array(input.prefix(12)) : []
             return .init(isAccepted: response.isSuccess, detail: start)
         }
     }
 
-    private static func start() -> APIUser {
+    private static func start() -> APIClient {
         var settings = SimulatedClusterSettings()
         (settings.nodeCount, settings.hasAllSlots, settings.logLevel) = (1, true, .error)
         let cluster = sample(try? SimulatedCluster(Simulator(seed: 1), settings))
@@ -68,7 +69,7 @@ final class APISession: @unchecked Sendable {
                 guard await cluster.awaitJoin(cluster.machines, within: .seconds(60)) else {
                     return nil
                 }
-                return try await APIUser.create("ada", isAdministrator: true, in: cluster)
+                return try await APIClient.create("ada", isAdministrator: true, in: cluster)
             })
     }
 
@@ -97,8 +98,8 @@ final class APISession: @unchecked Sendable {
             $0.replacing("$\($1.key)".utf8, with: $1.value)
         }
         let response = self.send(request)
-        guard let response, status.map({ $0 == response.status }) ?? response.isSuccess else {
-            holdfast_fuzz_fail("\(line) got \(response?.status ?? 0): \(response?.text ?? "")")
+        guard let response, status.map({ $0 == response.statusCode }) ?? response.isSuccess else {
+            holdfast_fuzz_fail("\(line) got \(response?.statusCode ?? 0): \(response?.text ?? "")")
         }
         for capture in captures {
             let value = Self.value(of: String(capture[1]), in: response)
@@ -108,7 +109,7 @@ final class APISession: @unchecked Sendable {
     }
 
     /// Returns a header without its parameters, a JSON member or an XML element.
-    private static func value(of name: String, in response: APIUser.Response) -> Substring {
+    private static func value(of name: String, in response: APIResponse) -> Substring {
         if name == "Set-Cookie" {
             return sample(response.headers.text("set-cookie")).prefix { $0 != ";" }
         }
@@ -119,7 +120,7 @@ final class APISession: @unchecked Sendable {
     }
 
     /// Returns `nil` if the request is not valid HTTP, or gets no response.
-    private func send(_ input: [UInt8]) -> APIUser.Response? {
+    private func send(_ input: [UInt8]) -> APIResponse? {
         let separator = input.firstRange(of: "||".utf8) ?? input.count..<input.count
         let body = Array(input[separator.upperBound...])
         let lines = input[..<separator.lowerBound].split(separator: UInt8(ascii: "|"))

@@ -1,5 +1,4 @@
 import Catalog
-import Cryptography
 import Formats
 import HTTPSyntax
 import IORuntime
@@ -10,7 +9,7 @@ import SimulatedRuntime
 import Simulation
 import Testing
 
-/// A client of one simulated edge, which signs its requests with the cluster's first access key.
+/// S3's requests and checks, for an `APIClient` that signs with the cluster's first access key.
 ///
 /// A request line is a method and a percent-encoded target, such as `GET a.txt?versionId=null`. A
 /// target that doesn't begin with a slash is relative to the bucket `photos`.
@@ -45,17 +44,11 @@ struct S3Client: Sendable {
         _ status: Int, _ line: String, _ text: String = "", body: [UInt8]? = nil,
         headers: APIClient.HeaderList = [], sourceLocation: SourceLocation = #_sourceLocation
     ) async throws -> APIResponse {
-        let body = body ?? Array(text.utf8)
-        var request = self.request(line, headers)
-        self.signer.sign(&request, payload: .hash(SHA256.hash(body)), at: self.now)
-        // The space keeps `send` from omitting a header whose value is empty.
-        let signed = request.headers.dropFirst().map {
-            ($0.name, $0.value.isEmpty ? " " : String(decoding: $0.value, as: UTF8.self))
-        }
-        let response = try await self.anonymous.send(
-            request.method, request.target, [("Host", self.host)] + signed, body: body)
+        let (method, target) = Self.parse(line)
+        let response = try await self.signing.send(
+            method, target, [("Host", self.host)] + headers, body: body ?? Array(text.utf8))
         try #require(
-            Int(response.status.rawValue) == status, "\(line): \(response.text.prefix(400))",
+            response.statusCode == status, "\(line): \(response.text.prefix(400))",
             sourceLocation: sourceLocation)
         let values = (0..<response.headers.count).flatMap(response.headers.value)
         expectTrue(values.allSatisfy { $0 < 0x80 }, "ASCII", sourceLocation: sourceLocation)
@@ -87,8 +80,11 @@ struct S3Client: Sendable {
 
     /// Returns the target of a presigned URL for a request line.
     func presign(_ line: String) -> String {
-        var request = self.request(line, [])
-        self.signer.presign(&request, expiresSeconds: 600, at: self.now)
+        let (method, target) = Self.parse(line)
+        var request = SignableRequest(
+            method: method, target: target, headers: [.init("host", self.host)])
+        let now = self.anonymous.cluster.clientEnvironment.wallClock
+        self.signing.signer?.presign(&request, expiresSeconds: 600, at: now)
         return request.target
     }
 
@@ -112,22 +108,16 @@ struct S3Client: Sendable {
         return part(number, etag: response.requiredHeader("etag"))
     }
 
-    private var now: Timestamp { self.anonymous.testbed[self.anonymous.edge].environment.wallClock }
-
-    private var signer: SigV4Signer {
-        let key = self.anonymous.testbed.cluster.credentials
-        return SigV4Signer(
-            accessKey: key.accessKey, secret: key.secret, region: "holdfast-1",
-            primitives: OpenSSLPrimitives())
+    private var signing: APIClient {
+        let key = self.anonymous.cluster.credentials
+        return self.anonymous.with(accessKey: key.accessKey, secret: key.secret)
     }
 
-    private func request(_ line: String, _ headers: APIClient.HeaderList) -> SignableRequest {
+    private static func parse(_ line: String) -> (method: String, target: String) {
         let method = line.prefix { $0 != " " }
         let target = line.dropFirst(method.count + 1)
         let bucket = target.first == "/" ? "" : target.first == "?" ? "/photos" : "/photos/"
-        return SignableRequest(
-            method: String(method), target: bucket + target,
-            headers: ([("host", self.host)] + headers).map { .init($0.name, $0.value) })
+        return (String(method), bucket + target)
     }
 }
 

@@ -1,3 +1,4 @@
+@_exported import APITesting
 import Catalog
 import Formats
 import HTTPSyntax
@@ -8,20 +9,10 @@ import Simulation
 import Testing
 
 /// A signed-in user who sends HTTP requests to simulated edges, in virtual time.
-package struct APIClient: Sendable {
-    package typealias HeaderList = [(name: String, value: String)]
+package typealias APIClient = TestClient<SimulatedCluster>
 
-    /// The password of every user that `init(_:_:)` creates. It is cheap to check.
-    package static let password = "correct horse"
-
-    package let testbed: Testbed
-    package let name: String
-    /// The session's token. It is empty for an anonymous client.
-    package let token: String
-    /// The index of the node that gets the requests.
-    package private(set) var edge = 0
-    /// The cache node that gets the requests instead.
-    private var cache: SimulatedNode?
+extension APIClient {
+    package var testbed: Testbed { Testbed(of: self.cluster) }
 
     /// Runs a test on a new cluster with two users: the administrator `ada`, and `ben`.
     ///
@@ -49,9 +40,8 @@ package struct APIClient: Sendable {
     }
 
     package init(_ testbed: Testbed, _ name: String, token: String) {
-        self.testbed = testbed
-        self.name = name
-        self.token = token
+        self.init(of: testbed.cluster, name: name, token: token)
+        self.timeout = .seconds(35)
     }
 
     /// Returns a client that sends this one's requests to another node.
@@ -64,15 +54,12 @@ package struct APIClient: Sendable {
     /// Returns a client that sends this one's requests to a cache node.
     package func through(_ cache: SimulatedCache) -> APIClient {
         var client = self
-        client.cache = cache.machine
+        client.cache = SimulatedClient.edge(of: cache.machine)
         return client
     }
 
     /// One client for each node.
     package var atEveryEdge: [APIClient] { self.testbed.cluster.machines.indices.map(self.at) }
-
-    /// A client of the same node without a session.
-    package var anonymous: APIClient { APIClient(self.testbed, self.name, token: "").at(self.edge) }
 
     /// Sends a request once and returns the response, whatever its status.
     ///
@@ -83,9 +70,9 @@ package struct APIClient: Sendable {
         _ method: String, _ target: String, _ headers: HeaderList = [], body: [UInt8] = [],
         edge: Int? = nil
     ) async throws -> APIResponse {
-        let response = await self.testbed.send(
-            Method(method), target, body, headers: headers, token: self.token,
-            at: self.cache ?? self.testbed[edge ?? self.edge])
+        let response = await self.attempt(
+            method, target, headers: headers, body: body,
+            at: self.cache ?? SimulatedClient.edge(of: self.testbed[edge ?? self.edge]))
         return try #require(response, "no response to \(method) \(target)")
     }
 

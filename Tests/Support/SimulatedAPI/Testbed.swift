@@ -21,9 +21,14 @@ package struct Testbed: Sendable {
     package init(
         seed: UInt64 = 1, _ settings: SimulatedClusterSettings = SimulatedClusterSettings()
     ) throws {
-        self.simulator = Simulator(seed: seed)
-        self.cluster = try SimulatedCluster(self.simulator, settings)
-        self.client = SimulatedClient(self.cluster, bucket: try #require(BucketName("photos")))
+        self.init(of: try SimulatedCluster(Simulator(seed: seed), settings))
+    }
+
+    init(of cluster: SimulatedCluster) {
+        guard let bucket = BucketName("photos") else { brokenInvariant("the name is valid") }
+        self.simulator = cluster.simulator
+        self.cluster = cluster
+        self.client = SimulatedClient(cluster, bucket: bucket)
     }
 
     package subscript(_ index: Int) -> SimulatedNode { self.cluster.machines[index] }

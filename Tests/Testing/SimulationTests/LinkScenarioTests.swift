@@ -2,7 +2,6 @@ import Catalog
 import CatalogNames
 import FileClient
 import HTTPSyntax
-import HTTPTransport
 import IORuntime
 import Primitives
 import SimulatedAPI
@@ -133,21 +132,9 @@ extension Testbed {
 
     /// Returns the status of a GET at a machine's edge, or `nil` if there is no response.
     func status(of target: String, at machine: SimulatedNode) async throws -> Status? {
-        let environment = self.cluster.clientMachine.environment
-        let edge = SimulatedClient.edge(of: machine)
-        let result: Status?? = await self.cluster.run(on: self.cluster.clientMachine) {
-            let loop = environment.simulatedLoops[0]
-            let client = HTTPClient(environment, loop: loop)
-            defer { client.closeUnused() }
-            do {
-                let response = try await client.send(
-                    try OutgoingRequest(.get, target: target, host: machine.host),
-                    to: HTTPEndpoint(edge), deadline: loop.now + .seconds(2))
-                _ = try await response.collect(limit: 1 << 20)
-                return response.head.status
-            } catch { return nil }
-        }
-        return result ?? nil
+        var client = APIClient(of: self.cluster)
+        client.timeout = .seconds(2)
+        return await client.attempt("GET", target, at: SimulatedClient.edge(of: machine))?.status
     }
 
     /// Polls until a GET has the given status, for at most a minute.

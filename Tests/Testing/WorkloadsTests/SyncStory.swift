@@ -1,3 +1,4 @@
+import APITesting
 import Catalog
 import FileClient
 import Formats
@@ -16,7 +17,7 @@ import Workloads
 final class SyncStory: @unchecked Sendable {
     let laptop: SimulatedNode
     var options = SyncOptions(folder: "/synced", remotePath: "ada")
-    private let ada: APIUser
+    private let ada: APIClient
 
     static func run(_ body: @escaping @Sendable (SyncStory) async throws -> Void) throws {
         let simulator = Simulator(seed: 1)
@@ -29,13 +30,13 @@ final class SyncStory: @unchecked Sendable {
         simulator.spawn("story", on: cluster.clientMachine.environment.simulatedLoops[0]) {
             do {
                 try #require(await cluster.awaitJoin(cluster.machines, within: .seconds(60)))
-                try await body(SyncStory(APIUser.create("ada", in: cluster)))
+                try await body(SyncStory(APIClient.create("ada", in: cluster)))
             } catch { Issue.record(error) }
         }
         #expect(simulator.run(for: .seconds(3_600), steps: 5_000_000).ending == .finished)
     }
 
-    private init(_ ada: APIUser) throws {
+    private init(_ ada: APIClient) throws {
         self.ada = ada
         self.laptop = ada.cluster.simulator.makeNode("laptop", host: "10.0.2.1", loops: 1)
         let root = try self.laptop.openFolder("/")
@@ -58,7 +59,7 @@ final class SyncStory: @unchecked Sendable {
     @discardableResult
     func sync(confirms: Bool = false, uploads path: String? = nil) async -> [String]? {
         let edge = EdgeAddress(SimulatedClient.edge(of: self.ada.cluster.machines[0]))
-        let login = FileClientOptions(edges: [edge], .session(Redacted(self.ada.token ?? "")))
+        let login = FileClientOptions(edges: [edge], .session(Redacted(self.ada.token)))
         let status = await self.ada.cluster.run(on: self.laptop, timeout: .seconds(20)) {
             let process = self.laptop.environment
             let client = FileClient(process, loop: process.loops[0], options: login)
@@ -81,7 +82,7 @@ final class SyncStory: @unchecked Sendable {
     /// Returns the API's path of an item.
     func file(_ path: String) async throws -> String {
         "files/"
-            + (try #require(await self.send("GET", "files?path=ada/\(path)").json?["id"]?.text))
+            + (try #require(await self.send("GET", "files?path=ada/\(path)").document?["id"]?.text))
     }
 
     func move(_ from: String, to: String) async throws {
@@ -90,7 +91,7 @@ final class SyncStory: @unchecked Sendable {
 
     @discardableResult
     func send(_ method: String, _ path: String, _ body: String = "") async throws
-        -> APIUser.Response
+        -> APIResponse
     {
         let sent = await self.ada.send(
             method, "/v1/\(path)", headers: [("Content-Type", "application/json")],

@@ -1,3 +1,4 @@
+import APITesting
 import IORuntime
 import Primitives
 import SimulatedRuntime
@@ -8,7 +9,7 @@ import Simulation
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class AccessChecker: @unchecked Sendable {
     struct Request {
-        let client: APIUser
+        let client: APIClient
         let method: String
         let target: String
         var body = ""
@@ -47,8 +48,8 @@ final class AccessChecker: @unchecked Sendable {
     @discardableResult
     func read(
         _ request: Request, through machine: SimulatedNode,
-        isRight: (APIUser.Response, PermissionModel) -> Bool = { _, _ in true }
-    ) async -> APIUser.Response? {
+        isRight: (APIResponse, PermissionModel) -> Bool = { _, _ in true }
+    ) async -> APIResponse? {
         let model = self.model(for: request, through: machine)
         guard let response = await self.send(request, through: machine) else { return nil }
         self.check(response, to: request, model, machine)
@@ -62,7 +63,7 @@ final class AccessChecker: @unchecked Sendable {
     func write<Value>(
         _ value: Value, to register: Register<Value>, _ request: Request,
         through machine: SimulatedNode
-    ) async -> APIUser.Response? {
+    ) async -> APIResponse? {
         let (index, began) = (register.writes.count, self.now)
         let model = self.model(for: request, through: machine)
         register.writes.append(Register.Write(value: value, began: began))
@@ -89,26 +90,25 @@ final class AccessChecker: @unchecked Sendable {
     }
 
     /// Returns `nil` if the outcome is unknown.
-    private func send(_ request: Request, through machine: SimulatedNode) async -> APIUser.Response?
-    {
+    private func send(_ request: Request, through machine: SimulatedNode) async -> APIResponse? {
         let response = await request.client.send(
             request.method, request.target,
             headers: request.method == "PROPFIND" ? [("Depth", "1")] : [],
             body: Array(request.body.utf8), through: machine)
         self.cluster.clientMachine.environment.log(
-            "access: \(Self.describe(request, machine)): \(response?.status ?? 0)")
-        return response.flatMap { $0.status < 500 && $0.status != 429 ? $0 : nil }
+            "access: \(Self.describe(request, machine)): \(response?.statusCode ?? 0)")
+        return response.flatMap { $0.statusCode < 500 && $0.statusCode != 429 ? $0 : nil }
     }
 
     private func check(
-        _ response: APIUser.Response, to request: Request, _ model: PermissionModel,
+        _ response: APIResponse, to request: Request, _ model: PermissionModel,
         _ machine: SimulatedNode
     ) {
         let isAllowed = request.isAllowed(model)
         if isAllowed != .maybe { self.decidedCount += 1 }
         if response.isSuccess {
             if isAllowed == .never { self.fail("P6: no permission", response, request, machine) }
-        } else if isAllowed == .always || !Self.refusals.contains(response.status) {
+        } else if isAllowed == .always || !Self.refusals.contains(response.statusCode) {
             self.fail("wrongly refused", response, request, machine)
         }
         guard let reader = request.reader else { return }
@@ -122,15 +122,17 @@ final class AccessChecker: @unchecked Sendable {
     }
 
     private func fail(
-        _ reason: String, _ response: APIUser.Response, _ request: Request, _ machine: SimulatedNode
+        _ reason: String, _ response: APIResponse, _ request: Request, _ machine: SimulatedNode
     ) {
         self.violations.append(
-            "\(reason): \(Self.describe(request, machine)) got \(response.status) at \(self.now): "
+            "\(reason): \(Self.describe(request, machine)) got \(response.statusCode) at "
+                + "\(self.now): "
                 + response.text.prefix(200))
     }
 
     private static func describe(_ request: Request, _ machine: SimulatedNode) -> String {
-        "\(request.client.name) \(request.method) \(request.target.prefix(80)) \(request.body)"
+        let name = request.client.token.isEmpty ? "anonymous" : request.client.name
+        return "\(name) \(request.method) \(request.target.prefix(80)) \(request.body)"
             + " through \(machine.name)"
     }
 }

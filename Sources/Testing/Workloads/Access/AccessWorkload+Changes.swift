@@ -1,3 +1,4 @@
+import APITesting
 import Catalog
 import Formats
 import IORuntime
@@ -82,11 +83,11 @@ extension AccessWorkload {
     private func replaceSession(_ old: Session, through machine: SimulatedNode) async {
         let signIn = Request(
             client: old.client.anonymous, method: "POST", target: "/v1/sessions",
-            body: #"{"username":"\#(old.user.name)","password":"\#(APIUser.password)"}"#
+            body: #"{"username":"\#(old.user.name)","password":"\#(APIClient.password)"}"#
         ) { $0.isEnabled(old.user) }
         guard let response = await self.checker.read(signIn, through: machine) else { return }
         var client = old.client
-        client.token = response.json?["token"]?.text
+        client.token = response.document?["token"]?.text ?? ""
         self.sessions.append(Session(user: old.user, client: client))
         let signOut = self.request(old, "DELETE", "/v1/sessions/current")
         await self.checker.write(true, to: old.isRevoked, signOut, through: machine)
@@ -153,7 +154,9 @@ extension AccessWorkload {
         let request = self.request(actor, "POST", "/v1/files/\(file.id)/links", [:]) {
             $0.allows(actor.user, .manager, on: file)
         }
-        guard let link = await self.checker.read(request, through: machine)?.json else { return }
+        guard let link = await self.checker.read(request, through: machine)?.document else {
+            return
+        }
         self.links.append(
             Link(target: link["path"]?.text ?? "", file: file, creator: actor, id: link["id"]?.text)
         )
@@ -166,7 +169,7 @@ extension AccessWorkload {
             ["files": [["id": .text(file.id)]], "expires_in": .integer(86_400)])
         var target: String?
         await self.checker.read(request, through: machine) { response, model in
-            guard case .array(let files) = response.json?["files"] else { return false }
+            guard case .array(let files) = response.document?["files"] else { return false }
             // Each file has its own status, and one of 500 or more says nothing about permissions.
             if files.first?["problem"]?["status"]?.integer(as: Int.self) ?? 0 >= 500 { return true }
             target = files.first?["origin_url"]?.text.map {

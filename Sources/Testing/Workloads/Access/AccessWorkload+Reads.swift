@@ -1,3 +1,4 @@
+import APITesting
 import Catalog
 import Formats
 import IORuntime
@@ -51,7 +52,7 @@ extension AccessWorkload {
         await self.checker.read(request, through: machine) { response, model in
             guard
                 let role = DriveRole.allCases.first(where: {
-                    "\($0)" == response.json?["role"]?.text
+                    "\($0)" == response.document?["role"]?.text
                 })
             else { return false }
             return DriveRole.allCases.allSatisfy {

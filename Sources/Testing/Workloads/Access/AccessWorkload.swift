@@ -1,3 +1,4 @@
+import APITesting
 import Catalog
 import Formats
 import IORuntime
@@ -53,7 +54,7 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
 
     package func setUp() async throws {
         for name in [Self.buckets[0]] + Self.guests {
-            let client = try await APIUser.create(
+            let client = try await APIClient.create(
                 name, isAdministrator: self.sessions.isEmpty, in: self.cluster)
             let teams = self.sessions.isEmpty ? [Self.teams[0]] : Self.teams
             self.sessions.append(
@@ -94,9 +95,9 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
         let response = await self.admin.client.send(
             method, "/v1/\(path)", json: body, through: self.cluster.machines[0])
         guard let response, response.isSuccess else {
-            throw APIUser.StepError(step: "\(method) \(path): \(response?.text ?? "no response")")
+            throw APIClient.StepError(step: "\(method) \(path): \(response?.text ?? "no response")")
         }
-        return response.json
+        return response.document
     }
 
     package func run(until end: Instant) async throws {

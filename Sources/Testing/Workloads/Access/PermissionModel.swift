@@ -1,3 +1,4 @@
+import APITesting
 import Catalog
 import IORuntime
 import Primitives
@@ -40,7 +41,7 @@ struct PermissionModel {
 
     struct Session: Sendable {
         let user: User
-        let client: APIUser
+        let client: APIClient
         let isRevoked = Register(false)
     }
 

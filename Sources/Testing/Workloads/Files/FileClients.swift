@@ -1,3 +1,4 @@
+import APITesting
 import Formats
 import IORuntime
 import Primitives
@@ -13,7 +14,7 @@ final class FileClients: @unchecked Sendable {
 
     let cluster: SimulatedCluster
     var random: SeededGenerator
-    private(set) var users: [APIUser] = []
+    private(set) var users: [APIClient] = []
     private(set) var violations: [String] = []
     private var serial = 0
 
@@ -22,7 +23,7 @@ final class FileClients: @unchecked Sendable {
         self.random = random
     }
 
-    var owner: APIUser { self.users[0] }
+    var owner: APIClient { self.users[0] }
     var now: Instant { self.cluster.simulator.now }
     /// The wall clocks of the running nodes.
     var clocks: [Timestamp] {
@@ -31,16 +32,16 @@ final class FileClients: @unchecked Sendable {
 
     func signUp() async throws {
         for name in Self.names {
-            self.users.append(try await APIUser.create(name, in: self.cluster))
+            self.users.append(try await APIClient.create(name, in: self.cluster))
         }
         let edge = self.cluster.machines[0]
         for (user, other) in zip(self.users, self.users.reversed()) {
             let root = await user.send("GET", "/v1/files?path=\(user.name)", through: edge)
             let response = await user.send(
-                "POST", "/v1/files/\(root?.json?["id"]?.text ?? "")/grants",
+                "POST", "/v1/files/\(root?.document?["id"]?.text ?? "")/grants",
                 json: ["username": .text(other.name), "role": "editor"], through: edge)
             guard response?.isSuccess == true else {
-                throw APIUser.StepError(step: "sharing \(user.name): \(response?.text ?? "")")
+                throw APIClient.StepError(step: "sharing \(user.name): \(response?.text ?? "")")
             }
         }
     }
@@ -69,11 +70,13 @@ final class FileClients: @unchecked Sendable {
     }
 
     /// Creates a folder with a new name in a user's drive. Returns `nil` unless that succeeded.
-    func createFolder(_ prefix: String, of user: APIUser) async -> (id: String, path: String)? {
+    func createFolder(_ prefix: String, of user: APIClient) async -> (id: String, path: String)? {
         let path = "\(user.name)/\(self.name(prefix))"
         let response = await user.send(
             "POST", "/v1/folders", json: ["path": .text(path)], through: self.edge())
-        guard response?.isSuccess == true, let id = response?.json?["id"]?.text else { return nil }
+        guard response?.isSuccess == true, let id = response?.document?["id"]?.text else {
+            return nil
+        }
         return (id, path)
     }
 

@@ -1,3 +1,4 @@
+import APITesting
 import Formats
 import Primitives
 import SimulatedRuntime
@@ -7,7 +8,7 @@ struct FileRequest {
     let action: FileAction
     let method: String
     let target: String
-    var headers: APIUser.HeaderList = []
+    var headers: APIClient.HeaderList = []
     var body: [UInt8] = []
     /// See `FolderHistory.Operation.racesSince`.
     var racesSince: Int?
@@ -26,10 +27,10 @@ struct FileRequest {
     }
 
     /// Sends the request once. WebDAV takes the session's token as a password.
-    func send(as user: APIUser, through machine: SimulatedNode) async -> APIUser.Response? {
+    func send(as user: APIClient, through machine: SimulatedNode) async -> APIResponse? {
         var headers = self.headers
         if self.isWebDAV {
-            let credentials = Array("\(user.name):\(user.token ?? "")".utf8)
+            let credentials = Array("\(user.name):\(user.token)".utf8)
             headers.append(("Authorization", "Basic \(Base64.encode(credentials))"))
         }
         return await user.send(
@@ -39,15 +40,15 @@ struct FileRequest {
     /// Interprets a response. Returns `nil` if no state of the folder could justify it.
     ///
     /// - Parameter root: The path of the folder that the model covers.
-    func outcome(of response: APIUser.Response?, root: String) -> FileOutcome? {
+    func outcome(of response: APIResponse?, root: String) -> FileOutcome? {
         let unknown: FileOutcome = self.action.isRead ? .failed : .unknown
         guard let response else { return unknown }
-        switch response.status {
+        switch response.statusCode {
         case 200..<300: return self.result(in: response, root: root)
         case 404: return .refused([.missing])
         // WebDAV reports a missing folder or a moved item with these too.
         case 403, 405, 409, 412:
-            let type = response.json?["type"]?.text ?? ""
+            let type = response.document?["type"]?.text ?? ""
             let isVague = self.isWebDAV || type.hasByteSuffix("/folder-gone")
             return .refused(isVague ? [.conflict, .missing] : [.conflict])
         case 423: return .refused([.locked])
@@ -59,10 +60,10 @@ struct FileRequest {
         }
     }
 
-    private func result(in response: APIUser.Response, root: String) -> FileOutcome? {
+    private func result(in response: APIResponse, root: String) -> FileOutcome? {
         if case .read = self.action { return .saw([FileContent(response.body).description]) }
         if self.action == .listRoot { return Self.names(inMultiStatus: response.body) }
-        let json = self.isWebDAV ? nil : response.json
+        let json = self.isWebDAV ? nil : response.document
         if case .listVersions = self.action {
             return json?["versions"]?.elements.map { .saw($0.map(\.fileSummary)) }
         }

@@ -1,3 +1,4 @@
+import APITesting
 import IORuntime
 import Primitives
 import SimulatedRuntime
@@ -120,7 +121,7 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
         let (user, bytes) = (self.clients.owner, self.clients.content(sizeBytes: 5000))
         let target = "/v1/content/\(user.name)/\(self.clients.name("probe"))"
         guard await user.send("PUT", target, body: bytes, through: machine)?.isSuccess == true,
-            let read = await user.send("GET", target, through: machine), read.status < 500
+            let read = await user.send("GET", target, through: machine), read.statusCode < 500
         else { return false }
         if read.body != bytes { self.clients.fail("\(target) isn't what was just written") }
         return true

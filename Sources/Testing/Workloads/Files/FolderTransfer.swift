@@ -1,3 +1,4 @@
+import APITesting
 import Formats
 import Primitives
 import SimulatedRuntime
@@ -10,7 +11,7 @@ struct FolderTransfer {
     private static let lateName = "late.txt"
 
     private let clients: FileClients
-    private let user: APIUser
+    private let user: APIClient
     private let source: (id: String, path: String)
     private let target: String
     private let isMove: Bool
@@ -18,7 +19,7 @@ struct FolderTransfer {
     private var files: [(path: String, contents: [FileContent])] = []
     /// The listing's line for the concurrent file, and whether its write was acknowledged.
     private var late = (line: "", isStored: false)
-    private var response: APIUser.Response?
+    private var response: APIResponse?
 
     /// Fills a folder and transfers it. Returns `nil` if a fault prevented the attempt.
     init?(_ clients: FileClients) async throws {
@@ -45,16 +46,16 @@ struct FolderTransfer {
             self.late = ("\(Self.lateName) \(FileContent(bytes))", isStored)
         }
         self.response = await response
-        clients.note("\(source.path) to \(self.target): \(self.response?.status ?? 0)")
+        clients.note("\(source.path) to \(self.target): \(self.response?.statusCode ?? 0)")
     }
 
-    private func write(_ bytes: [UInt8], to path: String, as user: APIUser) async -> Bool {
+    private func write(_ bytes: [UInt8], to path: String, as user: APIClient) async -> Bool {
         await user.send(
             "PUT", "/v1/content/\(self.source.id)/\(path)?parents=true", body: bytes,
             through: self.clients.edge())?.isSuccess == true
     }
 
-    private func start() async -> APIUser.Response? {
+    private func start() async -> APIResponse? {
         // The action only tells the request that it is no read.
         let action = FileAction.delete(.init(start: self.source.id))
         var request = FileRequest(
@@ -77,11 +78,12 @@ struct FolderTransfer {
     func verify(through machine: SimulatedNode) async -> Bool {
         func get(_ target: String) async -> JSONValue? {
             let response = await self.user.send("GET", "/v1/\(target)", through: machine)
-            return response?.status == 404 ? .null : response?.status == 200 ? response?.json : nil
+            return response?.statusCode == 404
+                ? .null : response?.statusCode == 200 ? response?.document : nil
         }
         var isFinished = self.response?.isSuccess == true
-        if self.response?.status == 202 {
-            guard let job = await get("jobs/\(self.response?.json?["id"]?.text ?? "")"),
+        if self.response?.statusCode == 202 {
+            guard let job = await get("jobs/\(self.response?.document?["id"]?.text ?? "")"),
                 job["status"] != "running"
             else { return false }
             isFinished = job["status"] == "finished"
@@ -101,7 +103,7 @@ struct FolderTransfer {
         for copy in copies where !hasSource || isFinished {
             guard let list = await get("files/\(copy.id)/versions"),
                 let read = await self.user.send("GET", "/v1/content/\(copy.id)", through: machine),
-                read.status < 500
+                read.statusCode < 500
             else { return false }
             let found =
                 [FileContent(read.body)] + (list["versions"]?.elements ?? []).map(\.fileContent)
@@ -125,7 +127,7 @@ struct FolderTransfer {
             self.fail("nobody wrote some of \(copied.union(kept ?? []).sorted())")
         }
         if isFinished, !early.isSubset(of: copied) { self.fail("finished with \(copied.sorted())") }
-        let wasRefused = (400..<500).contains(self.response?.status ?? 0)
+        let wasRefused = (400..<500).contains(self.response?.statusCode ?? 0)
         if kept == nil ? !self.isMove || wasRefused : self.isMove && isFinished {
             self.fail("the source \(kept == nil ? "is gone" : "remains")")
         }
@@ -134,6 +136,6 @@ struct FolderTransfer {
     private func fail(_ text: String) {
         self.clients.fail(
             "\(self.isMove ? "moving" : "copying") \(self.source.path) to \(self.target) "
-                + "(status \(self.response?.status ?? 0)): \(text)")
+                + "(status \(self.response?.statusCode ?? 0)): \(text)")
     }
 }

@@ -1,3 +1,4 @@
+import APITesting
 import Formats
 import HTTPSyntax
 import Primitives
@@ -21,10 +22,10 @@ struct FolderUser {
 
     private let folder: SharedFolder
     private let clients: FileClients
-    private let user: APIUser
+    private let user: APIClient
     private let usesWebDAV: Bool
 
-    init(_ user: APIUser, in folder: SharedFolder, usesWebDAV: Bool) {
+    init(_ user: APIClient, in folder: SharedFolder, usesWebDAV: Bool) {
         self.folder = folder
         self.clients = folder.clients
         self.user = user
@@ -112,7 +113,7 @@ struct FolderUser {
         let expiry = self.clients.clocks.min().map { $0 + self.clients.cluster.uploadTimeout }
         let opened = await self.user.send(
             "POST", "/v1/uploads", json: plan, through: self.clients.edge())
-        guard opened?.isSuccess == true, let id = opened?.json?["id"]?.text else { return }
+        guard opened?.isSuccess == true, let id = opened?.document?["id"]?.text else { return }
         if bytes.count > chunkBytes {
             let response = await self.user.send(
                 "PUT", "/v1/uploads/\(id)/chunks/2", body: Array(bytes[chunkBytes...]),
@@ -128,7 +129,8 @@ struct FolderUser {
 
     private func restoreVersion(of file: ListedFile) async {
         let response = await self.send(self.folder.versionsRequest(file))
-        guard let version = self.clients.random.pick(response?.json?["versions"]?.elements ?? []),
+        guard
+            let version = self.clients.random.pick(response?.document?["versions"]?.elements ?? []),
             let id = version["version_id"]?.text
         else { return }
         await self.send(
@@ -241,7 +243,7 @@ struct FolderUser {
     }
 
     @discardableResult
-    private func send(_ request: FileRequest) async -> APIUser.Response? {
+    private func send(_ request: FileRequest) async -> APIResponse? {
         await self.folder.perform(request, as: self.user)
     }
 }

@@ -1,3 +1,4 @@
+import APITesting
 import Formats
 import IORuntime
 import Primitives
@@ -20,7 +21,7 @@ final class SharedFolder: @unchecked Sendable {
         let number: Int
         let file: ListedFile
         let token: String
-        let user: APIUser
+        let user: APIClient
     }
 
     /// Unknown outcomes multiply the orders to search, so clients then continue in a new folder.
@@ -54,8 +55,8 @@ final class SharedFolder: @unchecked Sendable {
     /// Sends a request and records it. Returns the response if it is a success.
     @discardableResult
     func perform(
-        _ request: FileRequest, as user: APIUser, through machine: SimulatedNode? = nil
-    ) async -> APIUser.Response? {
+        _ request: FileRequest, as user: APIClient, through machine: SimulatedNode? = nil
+    ) async -> APIResponse? {
         let (number, machine) = (self.history.operations.count, machine ?? self.clients.edge())
         self.eventCount += 1
         // WebDAV looks an item up, and changes it on the condition that it is still the same.
@@ -69,10 +70,11 @@ final class SharedFolder: @unchecked Sendable {
         self.eventCount += 1
         var outcome = request.outcome(of: response, root: self.path)
         if outcome == nil {
-            self.clients.fail("\(name): \(line): \(response?.status ?? 0) \(response?.text ?? "")")
+            self.clients.fail(
+                "\(name): \(line): \(response?.statusCode ?? 0) \(response?.text ?? "")")
         }
-        if response?.status == 412, self.history.mayHaveRaced(number) { outcome = .failed }
-        if response?.json?["type"]?.text?.hasByteSuffix("/no-such-upload") == true,
+        if response?.statusCode == 412, self.history.mayHaveRaced(number) { outcome = .failed }
+        if response?.document?["type"]?.text?.hasByteSuffix("/no-such-upload") == true,
             let expiry = request.uploadExpiry, self.clients.clocks.contains(where: { $0 >= expiry })
         {
             outcome = .failed
@@ -83,9 +85,9 @@ final class SharedFolder: @unchecked Sendable {
         } else {
             self.history.operations[number].end = self.eventCount
         }
-        self.clients.note("\(name) \(response?.status ?? 0): \(outcome ?? .failed)")
+        self.clients.note("\(name) \(response?.statusCode ?? 0): \(outcome ?? .failed)")
         guard let response, response.isSuccess else { return nil }
-        if request.action == .listTree { self.listing = ListedFile.tree(response.json) ?? [] }
+        if request.action == .listTree { self.listing = ListedFile.tree(response.document) ?? [] }
         return response
     }
 

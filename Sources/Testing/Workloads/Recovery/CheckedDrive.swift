@@ -1,3 +1,4 @@
+import APITesting
 import Backup
 import Export
 import Formats
@@ -18,24 +19,25 @@ final class CheckedDrive {
     private var trash: [(id: String, version: String, bytes: [UInt8])] = []
     private var backups: [(reader: BackupReader, files: [String: [UInt8]])] = []
     private let cluster: SimulatedCluster
-    private let user: APIUser
+    private let user: APIClient
     private var lastResponse = ""
 
     private var simulator: Simulator { self.cluster.simulator }
 
     init(_ cluster: SimulatedCluster) async throws {
         self.cluster = cluster
-        self.user = try await APIUser.create(Self.owner, in: cluster)
+        self.user = try await APIClient.create(Self.owner, in: cluster)
     }
 
     /// Returns the response if it is a success.
     private func send(
-        _ method: String, _ target: String, _ body: [UInt8] = [], as user: APIUser? = nil,
+        _ method: String, _ target: String, _ body: [UInt8] = [], as user: APIClient? = nil,
         through machine: SimulatedNode
-    ) async -> APIUser.Response? {
+    ) async -> APIResponse? {
         let user = user ?? self.user
         let response = await user.send(method, "/v1/\(target)", body: body, through: machine)
-        self.lastResponse = "\(machine.name) answered \(response?.status.description ?? "nothing")"
+        self.lastResponse =
+            "\(machine.name) answered \(response?.statusCode.description ?? "nothing")"
         return response?.isSuccess == true ? response : nil
     }
 
@@ -68,8 +70,9 @@ final class CheckedDrive {
     func addHistory() async -> Bool {
         let ((path, bytes), edge) = (self.drawFile(), self.cluster.machines[0])
         var user = self.user
-        user.token = await user.signIn(through: edge)?.json?["token"]?.text
-        let file = await self.send("PUT", "content/\(path)", bytes, as: user, through: edge)?.json
+        user.token = await user.signIn(through: edge)?.document?["token"]?.text ?? ""
+        let file = await self.send("PUT", "content/\(path)", bytes, as: user, through: edge)?
+            .document
         guard let id = file?["id"]?.text, let version = file?["version_id"]?.text,
             await self.send("PUT", "content/\(path)", [1], as: user, through: edge) != nil,
             await self.send("DELETE", "files/\(id)", as: user, through: edge) != nil
@@ -82,8 +85,8 @@ final class CheckedDrive {
     func verify(through edge: SimulatedNode) async throws {
         var (contents, user) = (self.files, self.user)
         try await self.simulator.expect("a sign-in") {
-            user.token = await self.user.signIn(through: edge)?.json?["token"]?.text
-            return user.token != nil
+            user.token = await self.user.signIn(through: edge)?.document?["token"]?.text ?? ""
+            return !user.token.isEmpty
         }
         for (id, version, bytes) in self.trash {
             try await self.simulator.expect("\(id) from the trash, but \(self.lastResponse)") {

@@ -1,3 +1,4 @@
+import APITesting
 import FileClient
 import IORuntime
 import Primitives
@@ -14,18 +15,18 @@ final class DevicePair {
 
     let laptop: SimulatedNode
     let desktop: SimulatedNode
-    private let user: APIUser
+    private let user: APIClient
     private var agents: [SyncAgent] = []
     private var required: [[UInt8]] = []
 
     private var simulator: Simulator { self.user.cluster.simulator }
 
     init(_ cluster: SimulatedCluster) async throws {
-        self.user = try await APIUser.create(Self.owner, in: cluster)
+        self.user = try await APIClient.create(Self.owner, in: cluster)
         self.laptop = cluster.simulator.makeNode("laptop", host: "10.0.2.1", loops: 1)
         self.desktop = cluster.simulator.makeNode("desktop", host: "10.0.2.2", loops: 1)
         let edges = cluster.machines.map { EdgeAddress(SimulatedClient.edge(of: $0)) }
-        let session = FileClientOptions(edges: edges, .session(Redacted(self.user.token ?? "")))
+        let session = FileClientOptions(edges: edges, .session(Redacted(self.user.token)))
         for device in [self.laptop, self.desktop] {
             try device.openFolder("/").createFolder(Array(Self.folder.utf8.dropFirst()))
             try device.openFolder(Self.folder).createFolder(Array(".holdfast".utf8))

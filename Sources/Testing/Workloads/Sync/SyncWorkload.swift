@@ -1,3 +1,4 @@
+import APITesting
 import FileClient
 import IORuntime
 import Primitives
@@ -30,7 +31,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
     private(set) var devices: [SimulatedDevice] = []
     private let cluster: SimulatedCluster
     private var writer: DriveWriter?
-    private var owner: APIUser?
+    private var owner: APIClient?
 
     private var simulator: Simulator { self.cluster.simulator }
     package var violations: [String] { self.model.violations }
@@ -74,7 +75,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             [.upToDate, .incomplete].contains($0.agent?.status.state)
         }) {
             guard self.simulator.now < end else {
-                throw APIUser.StepError(step: "the first sync: \(self.devices.map(\.statusText))")
+                throw APIClient.StepError(step: "the first sync: \(self.devices.map(\.statusText))")
             }
             try await self.simulator.loop.sleep(for: .milliseconds(100))
         }
@@ -83,10 +84,10 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
 
     /// Creates a user, and returns the options of a client that is signed in as them.
     private func signUp(_ name: String) async throws -> FileClientOptions {
-        let user = try await APIUser.create(name, in: self.cluster)
+        let user = try await APIClient.create(name, in: self.cluster)
         self.owner = self.owner ?? user
         let edges = self.cluster.machines.map { EdgeAddress(SimulatedClient.edge(of: $0)) }
-        return FileClientOptions(edges: edges, .session(Redacted(user.token ?? "")))
+        return FileClientOptions(edges: edges, .session(Redacted(user.token)))
     }
 
     package func run(until end: Instant) async throws {
