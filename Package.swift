@@ -272,8 +272,8 @@ let all: [Target] = [
     module(
         "Sources/Testing/ChaosKit",
         """
-        ChunkProtocol Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime
-        Linearizability Primitives Signing Telemetry
+        APITesting ChunkProtocol FileClient Formats HTTPSyntax HTTPTransport Health IORuntime
+        Linearizability Primitives Telemetry
         """),
     module("Sources/Testing/RaftSimulation", "Consensus Primitives"),
     module("Sources/Testing/Linearizability", "Formats Primitives"),
@@ -450,8 +450,8 @@ let all: [Target] = [
     tests(
         "Tests/Programs/ClusterTests",
         """
-        ChaosKit FileClient HTTPSyntax HTTPTransport Health IORuntime Linearizability Primitives
-        TestSupport holdfast
+        APITesting ChaosKit FileClient HTTPSyntax HTTPTransport Health IORuntime Linearizability
+        Primitives TestSupport holdfast
         """),
     tests(
         "Tests/Programs/ExportTests",

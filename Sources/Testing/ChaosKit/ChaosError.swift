@@ -1,17 +1,40 @@
-import FileClient
+import IORuntime
+import Primitives
 
-/// An error that aborted a scenario.
+/// An error in managing a `ProcessCluster`, or in a step of a scenario.
 package enum ChaosError: Error, Equatable, Sendable, CustomStringConvertible {
-    case cluster(ProcessClusterError)
-    case client(FileClientError)
-    /// A request that prepares the scenario failed, for this reason.
-    case setup(String)
+    case noFreePorts(tries: Int)
+    /// `holdfast init` failed with this message.
+    case initFailed(String)
+    /// A proxy between two nodes cannot listen.
+    case proxy(StreamError)
+    /// A node exited unexpectedly. `log` is the end of its log.
+    case exited(NodeID, ChildProcess.ExitStatus, log: String)
+    /// A node didn't exit in time.
+    case didNotExit(NodeID)
+    /// Nodes weren't ready in time. `log` is the end of the first one's log.
+    case notReady([NodeID], log: String)
+    case alreadyRunning(NodeID)
+    case notRunning(NodeID)
+    /// A step of a scenario didn't have the result that this text describes.
+    case expected(String)
+    case cancelled
 
     package var description: String {
         switch self {
-        case .cluster(let error): error.description
-        case .client(let error): error.description
-        case .setup(let reason): "cannot prepare the scenario: \(reason)"
+        case .noFreePorts(let tries): "found no free port range in \(tries) attempts"
+        case .initFailed(let message): "holdfast init failed: \(message)"
+        case .proxy(let error): "cannot start a proxy: \(error)"
+        case .exited(let node, let status, let log):
+            "node \(node) exited unexpectedly (\(status)); its log ends with:\n\(log)"
+        case .didNotExit(let node): "node \(node) did not exit"
+        case .notReady(let nodes, let log):
+            "nodes \(nodes.map(\.description).joined(separator: ", ")) are not ready; the "
+                + "first one's log ends with:\n\(log)"
+        case .alreadyRunning(let node): "node \(node) is already running"
+        case .notRunning(let node): "node \(node) is not running"
+        case .expected(let result): "expected \(result)"
+        case .cancelled: "cancelled"
         }
     }
 }

@@ -1,117 +1,78 @@
-import FileClient
+import Linearizability
 import Primitives
 
-/// The result of a scenario that runs the `ChaosWorkload`.
+/// The result of a scenario that reads every file back at its end.
 package struct ChaosReport: Sendable {
-    private let history: Snapshot
-    private let seed: UInt64
-    private let span: Duration
-    private let checkSpan: Duration
+    /// The nodes killed at one time, and how long recovery took.
+    struct Kill: Sendable {
+        let nodes: [NodeID]
+        /// The groups whose leader was killed.
+        let ledGroups: [UInt32]
+        let recovery: ChaosWorkload.Recovery
 
-    /// A copy of the final history.
-    private struct Snapshot: Sendable {
-        let ledger: WriteLedger
-        let kills: [ChaosHistory.Kill]
-        let violations: [ChaosHistory.Violation]
-        let reads: Int
-        let failures: ChaosHistory.Failures
-        let finalReads: Int
-        let longestWriteGap: Duration
+        var line: String {
+            let nodes = self.nodes.map(\.description).joined(separator: " and ")
+            let groups = self.ledGroups.map(\.description).joined(separator: ", ")
+            let led = groups.isEmpty ? "not a leader" : "leader of groups \(groups)"
+            return "killed node \(nodes) (\(led)): first write after "
+                + "\(text(self.recovery.firstWrite)), in every bucket after "
+                + text(self.recovery.everyBucket)
+        }
     }
 
     /// The maximum number of violations listed individually.
     private static let shownViolations = 20
 
-    init(
-        _ history: ChaosHistory, seed: UInt64, span: Duration, checkSpan: Duration
-    ) async {
-        self.history = Snapshot(
-            ledger: await history.ledger, kills: await history.kills,
-            violations: await history.violations, reads: await history.reads,
-            failures: await history.failures, finalReads: await history.finalReads,
-            longestWriteGap: await history.longestWriteGap)
-        self.seed = seed
-        self.span = span
-        self.checkSpan = checkSpan
-    }
+    package let passed: Bool
+    package private(set) var lines: [String]
 
-    /// The number of objects whose final read failed or was incorrect.
-    package var losses: Int {
-        self.history.violations.filter(\.isFinal).count + self.history.failures.finalReads
-    }
-
-    package var wrongReads: Int { self.history.violations.filter { !$0.isFinal }.count }
-
-    /// The number of kills after which some bucket didn't resume writes.
-    package var stalls: Int { self.history.kills.filter { $0.everyBucket == nil }.count }
-
-    package var passed: Bool { self.losses == 0 && self.wrongReads == 0 && self.stalls == 0 }
-
-    package var lines: [String] {
-        let ledger = self.history.ledger
-        let kills = self.history.kills
-        var lines = [
-            "seed \(self.seed), \(Self.seconds(self.span)) of load, "
-                + "\(Self.seconds(self.checkSpan)) of final reads",
+    /// Reads the files of a finished workload through `edges`, and checks its history.
+    init(of workload: ChaosWorkload, readingThrough edges: [NodeID], kills: [Kill] = []) async {
+        let (load, span) = (await workload.history.entries, workload.now)
+        await workload.readEverything(through: edges)
+        let history = await workload.history
+        let (finalReads, violations) = (Array(history.entries[load.count...]), history.violations)
+        let stalls = kills.count { $0.recovery.everyBucket == nil }
+        self.passed = violations.isEmpty && finalReads.allSatisfy(\.isServed) && stalls == 0
+        self.lines = [
+            "seed \(workload.contents.seed), \(span.components.seconds) s of load, "
+                + "\((workload.now - span).components.seconds) s of final reads",
             "",
-            "writes acknowledged          \(ledger.acknowledgedWrites) "
-                + "(\(ledger.acknowledgedBytes >> 20) MiB, \(ledger.objects.count) objects)",
-            "writes not sent              \(ledger.unsentWrites) (their only edge was down)",
-            "writes of unknown outcome    \(ledger.unknownWrites)"
-                + Self.example(self.history.failures.lastWrite),
-            "reads during the load        \(self.history.reads), "
-                + "\(self.history.failures.reads) failed"
-                + Self.example(self.history.failures.lastRead),
-            "final reads                  \(self.history.finalReads)",
-            "longest without a write      \(Self.milliseconds(self.history.longestWriteGap))",
-            "losses                       \(self.losses)",
-            "wrong reads during the load  \(self.wrongReads)",
+            "writes                       \(Self.count(load.filter { $0.request.action != .get }))",
+            "written                      \(await workload.writtenBytes >> 20) MiB",
+            "reads during the load        \(Self.count(load.filter { $0.request.action == .get }))",
+            "final reads                  \(Self.count(finalReads))",
+            "last failure                 \(await workload.lastFailure ?? "-")",
+            "longest without a write      \(text(history.longestWriteGap))",
+            "files not linearizable       \(violations.count)",
         ]
         if !kills.isEmpty {
             let ofLeaders = kills.filter { !$0.ledGroups.isEmpty }
-            lines += [
+            self.lines += [
                 "",
                 "kills                        \(kills.count), "
-                    + "\(kills.filter { $0.nodes.count > 1 }.count) of two nodes at once, "
+                    + "\(kills.count { $0.nodes.count > 1 }) of two nodes at once, "
                     + "\(ofLeaders.count) of a leader",
-                "kill to first write          " + Self.spread(kills.compactMap(\.firstWrite)),
-                "kill to write in all buckets " + Self.spread(kills.compactMap(\.everyBucket)),
-                "  when a leader was killed   " + Self.spread(ofLeaders.compactMap(\.everyBucket)),
-                "kills that stopped writes    \(self.stalls)",
+                "kill to first write          \(Self.spread(kills, \.recovery.firstWrite))",
+                "kill to write in all buckets \(Self.spread(kills, \.recovery.everyBucket))",
+                "  when a leader was killed   \(Self.spread(ofLeaders, \.recovery.everyBucket))",
+                "kills that stopped writes    \(stalls)",
             ]
         }
-        for violation in self.history.violations.prefix(Self.shownViolations) {
-            lines.append(
-                "  \(violation.object): \(violation.verdict), read through \(violation.edge)"
-                    + (violation.isFinal ? " (final read)" : ""))
+        for path in violations.prefix(Self.shownViolations) {
+            self.lines.append("found no linearization of \(path)")
+            self.lines += history.offendingPart(of: path).map { "  \($0.request): \($0.result)" }
         }
-        if let failure = self.history.failures.lastFinalRead { lines.append("  \(failure)") }
-        lines += ["", self.passed ? "PASSED" : "FAILED"]
-        return lines
+        self.lines += ["", self.passed ? "PASSED" : "FAILED"]
     }
 
-    static func line(of kill: ChaosHistory.Kill) -> String {
-        let nodes = kill.nodes.map(\.description).joined(separator: " and ")
-        let groups = kill.ledGroups.map(\.description).joined(separator: ", ")
-        let led = groups.isEmpty ? "not a leader" : "leader of groups \(groups)"
-        let first = kill.firstWrite.map(Self.milliseconds) ?? "never"
-        let every = kill.everyBucket.map(Self.milliseconds) ?? "never"
-        return "killed node \(nodes) (\(led)): first write after \(first), in every bucket "
-            + "after \(every)"
+    private static func count(_ entries: [ChaosHistory.Entry]) -> String {
+        "\(entries.count(where: \.isServed)) served, \(entries.count { !$0.isServed }) failed"
     }
 
-    private static func example(_ text: String?) -> String { text.map { "; last: \($0)" } ?? "" }
-
-    private static func spread(_ spans: [Duration]) -> String {
-        let sorted = spans.sorted()
+    private static func spread(_ kills: [Kill], _ span: (Kill) -> Duration?) -> String {
+        let sorted = kills.compactMap(span).sorted()
         guard let last = sorted.last else { return "-" }
-        return "median \(Self.milliseconds(sorted[sorted.count / 2])), "
-            + "longest \(Self.milliseconds(last))"
+        return "median \(text(sorted[sorted.count / 2])), longest \(text(last))"
     }
-
-    private static func milliseconds(_ span: Duration) -> String {
-        "\(span.wholeNanoseconds / 1_000_000) ms"
-    }
-
-    private static func seconds(_ span: Duration) -> String { "\(span.components.seconds) s" }
 }

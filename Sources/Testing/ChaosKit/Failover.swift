@@ -1,4 +1,3 @@
-import FileClient
 import IORuntime
 import Primitives
 
@@ -27,18 +26,16 @@ package struct Failover: Sendable {
         package let node: NodeID
         package let ledGroups: [UInt32]
         /// The time until every bucket had acknowledged a write, or `nil` if that exceeded
-        /// `recoveryTimeout`.
+        /// `ChaosWorkload.recoveryTimeout`.
         package let recovery: Duration?
     }
 
     /// The time between two faults, with all nodes up.
     private static let quietPeriod: Duration = .seconds(2)
-    /// The time after which a lack of progress fails the scenario.
-    private static let recoveryTimeout: Duration = .seconds(30)
-    private static let pollInterval: Duration = .milliseconds(5)
 
     private let plan: Plan
     private let cluster: ProcessCluster
+    private let workload: ChaosWorkload
     private let report: @Sendable (String) -> Void
 
     /// - Parameter report: Called with each line of progress.
@@ -47,6 +44,7 @@ package struct Failover: Sendable {
     ) {
         self.plan = plan
         self.cluster = cluster
+        self.workload = ChaosWorkload(.failover, on: cluster, seed: 0)
         self.report = report
     }
 
@@ -54,18 +52,13 @@ package struct Failover: Sendable {
     ///
     /// - Throws: `ChaosError` if the buckets cannot be created, or a node exits or isn't ready in
     ///   time.
-    package func run() async throws(ChaosError) -> FailoverReport {
-        let probe = ProbeWriter(on: self.cluster)
-        let outages = try await self.cluster.run(
-            preparing: { () throws(FileClientError) in try await probe.createBuckets() },
-            under: { await probe.run() }, endedBy: { await probe.end() }
-        ) { () throws(ProcessClusterError) in try await self.injectFaults(under: probe) }
+    package func run() async throws -> FailoverReport {
+        try await self.workload.createBuckets()
+        let outages = try await self.workload.run { try await self.injectFaults() }
         return FailoverReport(outages: outages)
     }
 
-    private func injectFaults(under probe: ProbeWriter) async throws(ProcessClusterError)
-        -> [Outage]
-    {
+    private func injectFaults() async throws -> [Outage] {
         let faults =
             [Fault](repeating: .killed, count: self.plan.kills)
             + [Fault](repeating: .paused, count: self.plan.pauses)
@@ -77,10 +70,10 @@ package struct Failover: Sendable {
             // Writes don't depend on the system group.
             let groups = leaders.keys.filter { $0 != 0 }.sorted()
             guard !groups.isEmpty, let victim = leaders[groups[number % groups.count]] else {
-                throw .notReady(self.cluster.nodes, log: "no data group has a leader")
+                throw ChaosError.notReady(self.cluster.nodes, log: "no data group has a leader")
             }
             let led = leaders.filter { $0.value == victim }.map(\.key).sorted()
-            let recovery = try await self.recovery(of: victim, from: fault, under: probe)
+            let recovery = try await self.recovery(of: victim, from: fault)
             let outage = Outage(fault: fault, node: victim, ledGroups: led, recovery: recovery)
             outages.append(outage)
             self.report("\(number + 1) of \(faults.count): " + FailoverReport.line(of: outage))
@@ -88,27 +81,22 @@ package struct Failover: Sendable {
         return outages
     }
 
-    private func recovery(
-        of victim: NodeID, from fault: Fault, under probe: ProbeWriter
-    ) async throws(ProcessClusterError) -> Duration? {
+    private func recovery(of victim: NodeID, from fault: Fault) async throws -> Duration? {
         // Otherwise the client's own timeouts on the silent edge would be measured.
-        if fault == .paused { await probe.avoid(victim) }
-        await probe.startMeasuring()
+        if fault == .paused { await self.workload.avoid(victim) }
+        let began = self.workload.now
         switch fault {
         case .killed: try await self.cluster.kill([victim])
         case .paused: try await self.cluster.pause(victim)
         }
         self.cluster.timeline.fault("\(fault.rawValue) node \(victim)")
-        _ = try await self.cluster.wait(
-            within: Self.recoveryTimeout, pollingEvery: Self.pollInterval
-        ) { await probe.recovery != nil }
-        let recovery = await probe.recovery
+        let recovery = try await self.workload.awaitRecovery(from: began).everyBucket
         switch fault {
         case .killed: try await self.cluster.start(victim)
         case .paused: try await self.cluster.resume(victim)
         }
         try await self.cluster.awaitReady(self.cluster.nodes)
-        await probe.avoid(nil)
+        await self.workload.avoid(nil)
         return recovery
     }
 }

@@ -42,11 +42,11 @@ package struct FailoverReport: Sendable {
             let limits = Self.limits(for: fault)
             lines.append(
                 "leader \(fault.rawValue) \(outages.count) times, recovery of all buckets: "
-                    + "median \(Self.text(Self.quantile(50, of: spans))) "
-                    + "(limit \(Self.text(limits.median))), "
-                    + "p99 \(Self.text(Self.quantile(99, of: spans))) "
-                    + "(limit \(Self.text(limits.p99))), max \(Self.text(spans.max() ?? .zero)), "
-                    + "min \(Self.text(spans.min() ?? .zero)); "
+                    + "median \(text(Self.quantile(50, of: spans))) "
+                    + "(limit \(text(limits.median))), "
+                    + "p99 \(text(Self.quantile(99, of: spans))) "
+                    + "(limit \(text(limits.p99))), max \(text(spans.max() ?? .zero)), "
+                    + "min \(text(spans.min() ?? .zero)); "
                     + "\(outages.count - spans.count) without recovery")
         }
         return lines + [self.passed ? "PASSED" : "FAILED"]
@@ -55,7 +55,7 @@ package struct FailoverReport: Sendable {
     static func line(of outage: Failover.Outage) -> String {
         let groups = outage.ledGroups.map(\.description).joined(separator: ", ")
         return "\(outage.fault.rawValue) node \(outage.node) (leader of groups \(groups)): "
-            + (outage.recovery.map { "writes resumed after \(Self.text($0))" } ?? "NO RECOVERY")
+            + (outage.recovery.map { "writes resumed after \(text($0))" } ?? "NO RECOVERY")
     }
 
     /// Returns the nearest-rank percentile, or zero if `spans` is empty.
@@ -63,9 +63,5 @@ package struct FailoverReport: Sendable {
         guard !spans.isEmpty else { return .zero }
         let rank = (spans.count * percent + 99) / 100
         return spans.sorted()[max(0, rank - 1)]
-    }
-
-    private static func text(_ span: Duration) -> String {
-        "\(span.wholeNanoseconds / 1_000_000) ms"
     }
 }

@@ -1,4 +1,3 @@
-import FileClient
 import IORuntime
 import Primitives
 
@@ -17,12 +16,10 @@ package struct KillNodes: Sendable {
     private static let quietPeriod: Duration = .seconds(3)
     /// How long killed nodes stay down after writes have resumed.
     private static let extraDowntime: Duration = .seconds(3)
-    /// The time after which a lack of progress fails the scenario.
-    package static let recoveryTimeout: Duration = .seconds(30)
-    private static let pollInterval: Duration = .milliseconds(20)
 
     private let plan: Plan
     private let cluster: ProcessCluster
+    private let workload: ChaosWorkload
     private let report: @Sendable (String) -> Void
 
     /// - Parameter report: Called with each line of progress.
@@ -31,6 +28,7 @@ package struct KillNodes: Sendable {
     ) {
         self.plan = plan
         self.cluster = cluster
+        self.workload = ChaosWorkload(.durability, on: cluster, seed: plan.seed)
         self.report = report
     }
 
@@ -38,28 +36,16 @@ package struct KillNodes: Sendable {
     ///
     /// - Throws: `ChaosError` if the buckets cannot be created, or a node exits or isn't ready in
     ///   time.
-    package func run() async throws(ChaosError) -> ChaosReport {
-        let loop = self.cluster.loop
-        let history = ChaosHistory(bucketCount: ChaosWorkload.bucketCount, on: loop)
-        let workload = ChaosWorkload(self.cluster, history, seed: self.plan.seed)
-        let (began, ended) = try await self.cluster.run(
-            preparing: { () throws(FileClientError) in
-                try await ChaosWorkload.createBuckets(in: self.cluster)
-            },
-            under: { await workload.run() }, endedBy: { await history.end() }
-        ) { () throws(ProcessClusterError) in
-            let began = loop.now
-            try await self.injectFaults(history)
-            return (began, loop.now)
-        }
+    package func run() async throws -> ChaosReport {
+        try await self.workload.createBuckets()
+        let kills = try await self.workload.run { try await self.injectFaults() }
         self.report("reading everything back")
-        await workload.readEverything(through: self.cluster.nodes)
         return await ChaosReport(
-            history, seed: self.plan.seed, span: ended - began,
-            checkSpan: loop.now - ended)
+            of: self.workload, readingThrough: self.cluster.nodes, kills: kills)
     }
 
-    private func injectFaults(_ history: ChaosHistory) async throws(ProcessClusterError) {
+    private func injectFaults() async throws -> [ChaosReport.Kill] {
+        var kills: [ChaosReport.Kill] = []
         var generator = SeededGenerator(seed: self.plan.seed)
         let end = self.cluster.loop.now + self.plan.span
         var singles: [NodeID] = []
@@ -72,33 +58,28 @@ package struct KillNodes: Sendable {
             } else {
                 // Each round kills every node once, and then a random pair.
                 singles = self.cluster.nodes.shuffled(using: &generator)
-                let isFirstRound = await history.kills.isEmpty
                 victims =
-                    isFirstRound
+                    kills.isEmpty
                     ? [singles.removeLast()]
                     : Array(self.cluster.nodes.shuffled(using: &generator).prefix(2)).sorted()
             }
-            try await self.kill(victims, history)
+            kills.append(try await self.kill(victims))
         }
+        return kills
     }
 
-    private func kill(
-        _ victims: [NodeID], _ history: ChaosHistory
-    ) async throws(ProcessClusterError) {
-        let leaders = await self.cluster.leaders()
-        await history.killing(victims, leaders: leaders)
+    private func kill(_ victims: [NodeID]) async throws -> ChaosReport.Kill {
+        let led = await self.cluster.leaders().filter { victims.contains($0.value) }.keys.sorted()
+        let began = self.workload.now
         try await self.cluster.kill(victims)
         let names = victims.map(\.description).joined(separator: " and ")
         self.cluster.timeline.fault("killed node \(names)")
-        _ = try await self.cluster.wait(
-            within: Self.recoveryTimeout, pollingEvery: Self.pollInterval
-        ) { () throws(ProcessClusterError) in
-            try await self.cluster.checkAllRunning()
-            return await history.hasRecovered
-        }
-        if let kill = await history.kills.last { self.report(ChaosReport.line(of: kill)) }
+        let recovery = try await self.workload.awaitRecovery(from: began)
+        let kill = ChaosReport.Kill(nodes: victims, ledGroups: led, recovery: recovery)
+        self.report(kill.line)
         try await self.cluster.wait(for: Self.extraDowntime)
         for node in victims { try await self.cluster.start(node) }
         try await self.cluster.awaitReady(victims)
+        return kill
     }
 }

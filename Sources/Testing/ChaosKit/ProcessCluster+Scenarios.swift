@@ -1,31 +1,9 @@
-import FileClient
 import Health
 import IORuntime
 import Primitives
 
 /// Steps that all scenarios share.
 extension ProcessCluster {
-    /// Starts all nodes, calls `prepare`, and runs `injectFaults` concurrently with `load`.
-    /// Whatever the result, it then calls `end` and waits for the load to stop.
-    nonisolated func run<Value: Sendable>(
-        preparing prepare: () async throws(FileClientError) -> Void,
-        under load: @escaping @Sendable () async -> Void, endedBy end: () async -> Void,
-        _ injectFaults: () async throws(ProcessClusterError) -> Value
-    ) async throws(ChaosError) -> Value {
-        do throws(ProcessClusterError) { try await self.startAll() } catch {
-            throw .cluster(error)
-        }
-        do throws(FileClientError) { try await prepare() } catch { throw .client(error) }
-        async let loading: Void = load()
-        let result: Result<Value, ProcessClusterError>
-        do throws(ProcessClusterError) { result = .success(try await injectFaults()) } catch {
-            result = .failure(error)
-        }
-        await end()
-        await loading
-        do throws(ProcessClusterError) { return try result.get() } catch { throw .cluster(error) }
-    }
-
     /// Returns each group's leader, according to the nodes' own status.
     func leaders() async -> [UInt32: NodeID] {
         var leaders: [UInt32: NodeID] = [:]
@@ -43,21 +21,18 @@ extension ProcessCluster {
     @discardableResult
     nonisolated func execute(
         _ program: String, _ arguments: [String], status: Int32 = 0
-    ) async throws(ProcessClusterError) -> String {
+    ) async throws -> String {
         let captured = ChildCommand.Output.captured(limitBytes: 64 << 10)
-        let process: ChildProcess
-        do throws(ProcessError) {
-            process = try await self.environment.start(
-                ChildCommand(
-                    program: program, arguments: arguments, output: captured, errors: captured))
-        } catch { throw .process(error) }
+        let process = try await self.environment.start(
+            ChildCommand(
+                program: program, arguments: arguments, output: captured, errors: captured))
         let found = await process.exitStatus(by: self.loop.now + .seconds(120))
         if found == nil { process.send(.kill) }
         let bytes = await process.capturedOutput() + process.capturedErrors()
         let text = String(decoding: bytes, as: UTF8.self)
         guard found == .exited(status) else {
             let line = ([program] + arguments).joined(separator: " ")
-            throw .expected("`\(line)` to exit with \(status); it printed:\n\(text)")
+            throw ChaosError.expected("`\(line)` to exit with \(status); it printed:\n\(text)")
         }
         return text
     }
@@ -65,17 +40,15 @@ extension ProcessCluster {
     /// Works with files on a thread that may block.
     nonisolated func withFiles<Value: Sendable>(
         _ work: @escaping @Sendable (any FileSystem) throws(FileError) -> Value
-    ) async throws(ProcessClusterError) -> Value {
+    ) async throws -> Value {
         let files = self.environment.files
-        do throws(FileError) {
-            return try await self.environment.blocking(.disk) { () throws(FileError) in
-                try work(files)
-            }
-        } catch { throw .file(error) }
+        return try await self.environment.blocking(.disk) { () throws(FileError) in
+            try work(files)
+        }
     }
 
     /// Returns the content of a text file.
-    nonisolated func text(of path: String) async throws(ProcessClusterError) -> String {
+    nonisolated func text(of path: String) async throws -> String {
         try await self.withFiles { files throws(FileError) in
             String(decoding: try files.contents(of: path, limit: 64 << 20), as: UTF8.self)
         }
@@ -86,23 +59,21 @@ extension ProcessCluster {
         "/\(#filePath.splitBytes(separator: "/").dropLast(4).joined(separator: "/"))/chaos/tools"
 
     /// Compiles a C file of `tools` into the cluster's directory.
-    nonisolated func compile(_ tool: String, _ options: [String] = [])
-        async throws(ProcessClusterError)
-    {
+    nonisolated func compile(_ tool: String, _ options: [String] = []) async throws {
         let (source, output) = ("\(Self.tools)/\(tool).c", "\(self.plan.directory)/\(tool)")
         try await self.execute("clang", ["-O1", "-o", output, source] + options)
     }
 
     /// Sleeps for `span`.
-    nonisolated func wait(for span: Duration) async throws(ProcessClusterError) {
-        do { try await self.loop.sleep(for: span) } catch { throw .cancelled }
+    nonisolated func wait(for span: Duration) async throws {
+        do { try await self.loop.sleep(for: span) } catch { throw ChaosError.cancelled }
     }
 
     /// Polls until `condition` is true. Returns `false` on a timeout.
     nonisolated func wait(
         within limit: Duration, pollingEvery span: Duration,
-        until condition: () async throws(ProcessClusterError) -> Bool
-    ) async throws(ProcessClusterError) -> Bool {
+        until condition: () async throws -> Bool
+    ) async throws -> Bool {
         let deadline = self.loop.now + limit
         while try await !condition() {
             guard self.loop.now < deadline else { return false }

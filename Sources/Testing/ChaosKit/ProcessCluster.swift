@@ -3,6 +3,7 @@
 // the scenarios `KillNodes`, `Failover`, `Partitions` and `MachineScenario`. chaos/README.md lists
 // the promises (P1, P2, …) that the scenarios check.
 
+import APITesting
 import FileClient
 import Health
 import IORuntime
@@ -11,7 +12,7 @@ import Primitives
 /// A local cluster of child processes, each with its own directory and loopback ports.
 ///
 /// The nodes die with this process, however it exits.
-package actor ProcessCluster {
+package actor ProcessCluster: TestCluster {
     /// The cluster's configuration.
     @Memberwise package struct Plan: Sendable {
         /// The path of the `holdfast` executable.
@@ -66,7 +67,7 @@ package actor ProcessCluster {
     /// - Throws: `.noFreePorts`, or `.initFailed` with the program's message.
     package static func create(
         _ plan: Plan, in environment: RealEnvironment
-    ) async throws(ProcessClusterError) -> ProcessCluster {
+    ) async throws -> ProcessCluster {
         let base = try Self.freeBasePort(plan.nodeCount, environment)
         let message = try await Self.run(
             ChildCommand(
@@ -77,13 +78,15 @@ package actor ProcessCluster {
                 ],
                 output: .discarded, errors: .captured(limitBytes: Self.outputLimitBytes)),
             environment)
-        guard message.isEmpty else { throw .initFailed(message) }
+        guard message.isEmpty else { throw ChaosError.initFailed(message) }
         let text = try await Self.contents(of: plan.directory + "/env", environment)
         guard let variables = ClusterVariables(text: text) else {
-            throw .initFailed("cannot parse its env file:\n\(text)")
+            throw ChaosError.initFailed("cannot parse its env file:\n\(text)")
         }
         return ProcessCluster(plan, variables: variables, in: environment)
     }
+
+    package nonisolated var clientEnvironment: any Environment { self.environment }
 
     package nonisolated var nodes: [NodeID] {
         (1...self.plan.nodeCount).map { NodeID(UInt32($0)) }
@@ -114,7 +117,7 @@ package actor ProcessCluster {
     }
 
     /// Returns the first user's password.
-    package func administratorPassword() async throws(ProcessClusterError) -> String {
+    package func administratorPassword() async throws -> String {
         let path = self.plan.directory + "/admin-password"
         return try await self.text(of: path).filter { !$0.isNewline }
     }
@@ -122,7 +125,7 @@ package actor ProcessCluster {
     /// Sets the addresses at which `node` dials the other nodes, from its next start.
     package func setPeers(
         of node: NodeID, to address: @Sendable (NodeID) -> SocketAddress
-    ) async throws(ProcessClusterError) {
+    ) async throws {
         let path = self.directory(of: node) + "/identity/node.conf"
         let routes = self.nodes.filter { $0 != node }.map { "\($0)@\(address($0))" }
         let kept = try await self.text(of: path).split(separator: "\n")
@@ -132,13 +135,10 @@ package actor ProcessCluster {
     }
 
     /// Replaces a file's content.
-    func write(_ text: String, to path: String) async throws(ProcessClusterError) {
-        let files = self.environment.files
-        do throws(FileError) {
-            try await self.environment.blocking(.disk) { () throws(FileError) in
-                try files.replace(path, with: Array(text.utf8))
-            }
-        } catch { throw .file(error) }
+    func write(_ text: String, to path: String) async throws {
+        try await self.withFiles { files throws(FileError) in
+            try files.replace(path, with: Array(text.utf8))
+        }
     }
 
     /// Returns the options that give a joining node the ports of `node`.
@@ -153,8 +153,10 @@ package actor ProcessCluster {
     // MARK: - Starting and stopping
 
     /// Starts a node's process without waiting for it to be ready.
-    package func start(_ node: NodeID, arguments: [String] = []) async throws(ProcessClusterError) {
-        if let process = self.processes[node], process.isRunning { throw .alreadyRunning(node) }
+    package func start(_ node: NodeID, arguments: [String] = []) async throws {
+        if let process = self.processes[node], process.isRunning {
+            throw ChaosError.alreadyRunning(node)
+        }
         let directory = self.directory(of: node)
         let log = directory + "/log"
         let server =
@@ -167,13 +169,11 @@ package actor ProcessCluster {
             arguments: ["--pdeathsig", "KILL"] + self.plan.launcher + server + arguments,
             workingDirectory: self.plan.launcher.isEmpty ? nil : directory,
             output: .appended(path: log), errors: .appended(path: log))
-        do throws(ProcessError) {
-            self.processes[node] = try await self.environment.start(command)
-        } catch { throw .process(error) }
+        self.processes[node] = try await self.environment.start(command)
     }
 
     /// Starts all nodes that aren't running, and waits until all are ready.
-    package func startAll() async throws(ProcessClusterError) {
+    package func startAll() async throws {
         for node in self.nodes where !(self.processes[node]?.isRunning ?? false) {
             try await self.start(node)
         }
@@ -181,36 +181,38 @@ package actor ProcessCluster {
     }
 
     /// Sends SIGKILL to all the given nodes at once, and waits for them to exit.
-    package func kill(_ nodes: [NodeID]) async throws(ProcessClusterError) {
+    package func kill(_ nodes: [NodeID]) async throws {
         var ending: [(NodeID, ChildProcess)] = []
         for node in nodes {
             guard let process = self.processes[node], process.send(.kill) else {
-                throw .notRunning(node)
+                throw ChaosError.notRunning(node)
             }
             ending.append((node, process))
         }
         for (node, process) in ending {
             let deadline = self.loop.now + Self.killTimeout
-            guard await process.exitStatus(by: deadline) != nil else { throw .didNotExit(node) }
+            guard await process.exitStatus(by: deadline) != nil else {
+                throw ChaosError.didNotExit(node)
+            }
             self.processes[node] = nil
         }
     }
 
     /// Suspends a node with SIGSTOP until `resume`. Its connections stay open.
-    package func pause(_ node: NodeID) throws(ProcessClusterError) {
-        guard self.processes[node]?.send(.stop) == true else { throw .notRunning(node) }
+    package func pause(_ node: NodeID) throws {
+        guard self.processes[node]?.send(.stop) == true else { throw ChaosError.notRunning(node) }
     }
 
-    package func resume(_ node: NodeID) throws(ProcessClusterError) {
-        guard self.processes[node]?.send(.continue) == true else { throw .notRunning(node) }
+    package func resume(_ node: NodeID) throws {
+        guard self.processes[node]?.send(.continue) == true else {
+            throw ChaosError.notRunning(node)
+        }
     }
 
     /// Sends SIGTERM to a node, and waits for its graceful shutdown.
-    package func terminate(
-        _ node: NodeID
-    ) async throws(ProcessClusterError) -> ChildProcess.ExitStatus {
+    package func terminate(_ node: NodeID) async throws -> ChildProcess.ExitStatus {
         guard let process = self.processes[node], process.send(.terminate) else {
-            throw .notRunning(node)
+            throw ChaosError.notRunning(node)
         }
         return try await self.awaitExit(node, within: Self.drainTimeout)
     }
@@ -220,10 +222,10 @@ package actor ProcessCluster {
     /// - Throws: `.didNotExit` after the timeout, or `.notRunning` if the node wasn't started.
     package func awaitExit(
         _ node: NodeID, within timeout: Duration
-    ) async throws(ProcessClusterError) -> ChildProcess.ExitStatus {
-        guard let process = self.processes[node] else { throw .notRunning(node) }
+    ) async throws -> ChildProcess.ExitStatus {
+        guard let process = self.processes[node] else { throw ChaosError.notRunning(node) }
         guard let status = await process.exitStatus(by: self.loop.now + timeout) else {
-            throw .didNotExit(node)
+            throw ChaosError.didNotExit(node)
         }
         self.processes[node] = nil
         return status
@@ -246,19 +248,21 @@ package actor ProcessCluster {
     /// - Throws: `.notReady` after the timeout, or `.exited` if any node exits.
     package func awaitReady(
         _ nodes: [NodeID], within timeout: Duration = .seconds(60)
-    ) async throws(ProcessClusterError) {
+    ) async throws {
         let deadline = self.loop.now + timeout
         var waiting = nodes
         while true {
-            for node in waiting where self.processes[node] == nil { throw .notRunning(node) }
+            for node in waiting where self.processes[node] == nil {
+                throw ChaosError.notRunning(node)
+            }
             try await self.checkAllRunning()
             let answers = await self.statuses(of: waiting)
             waiting = zip(waiting, answers).filter { !($1?.ready ?? false) }.map(\.0)
             guard let first = waiting.first else { return }
             guard self.loop.now < deadline else {
-                throw .notReady(waiting, log: await self.logTail(of: first))
+                throw ChaosError.notReady(waiting, log: await self.logTail(of: first))
             }
-            do { try await self.loop.sleep(for: Self.readinessPause) } catch { throw .cancelled }
+            try await self.wait(for: Self.readinessPause)
         }
     }
 
@@ -273,11 +277,11 @@ package actor ProcessCluster {
     }
 
     /// Throws `.exited` if a node has exited unexpectedly.
-    package func checkAllRunning() async throws(ProcessClusterError) {
+    package func checkAllRunning() async throws {
         let ended = self.processes.sorted { $0.key < $1.key }.first { !$0.value.isRunning }
         guard let node = ended?.key else { return }
         let status = try await self.awaitExit(node, within: Self.killTimeout)
-        throw .exited(node, status, log: await self.logTail(of: node))
+        throw ChaosError.exited(node, status, log: await self.logTail(of: node))
     }
 
     /// Returns each node's status, or `nil` for a node that doesn't respond.
@@ -288,7 +292,7 @@ package actor ProcessCluster {
 
     /// Returns the end of a node's log.
     package func logTail(of node: NodeID) async -> String {
-        do throws(ProcessClusterError) {
+        do {
             let path = self.directory(of: node) + "/log"
             let text = try await self.text(of: path)
             return String(decoding: text.utf8.suffix(Self.logTailBytes), as: UTF8.self)
@@ -300,7 +304,7 @@ extension ProcessCluster {
     /// Returns a base port for which all ports of all nodes are currently free.
     private static func freeBasePort(
         _ nodeCount: Int, _ environment: RealEnvironment
-    ) throws(ProcessClusterError) -> UInt16 {
+    ) throws -> UInt16 {
         let seed = environment.randomNumber()
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<Self.portTries {
@@ -310,7 +314,7 @@ extension ProcessCluster {
             }
             if ports.allSatisfy({ Self.isFree($0, environment) }) { return base }
         }
-        throw .noFreePorts(tries: Self.portTries)
+        throw ChaosError.noFreePorts(tries: Self.portTries)
     }
 
     private static func isFree(_ port: UInt16, _ environment: RealEnvironment) -> Bool {
@@ -324,28 +328,24 @@ extension ProcessCluster {
     /// Runs a program, and returns its error message, or an empty string if it succeeded.
     private static func run(
         _ command: ChildCommand, _ environment: RealEnvironment
-    ) async throws(ProcessClusterError) -> String {
-        do throws(ProcessError) {
-            let process = try await environment.start(command)
-            let deadline = environment.now + Self.initTimeout
-            guard let status = await process.exitStatus(by: deadline) else {
-                process.send(.kill)
-                return "timed out after \(Self.initTimeout)"
-            }
-            guard status != .exited(0) else { return "" }
-            return "\(status): " + String(decoding: await process.capturedErrors(), as: UTF8.self)
-        } catch { throw .process(error) }
+    ) async throws -> String {
+        let process = try await environment.start(command)
+        let deadline = environment.now + Self.initTimeout
+        guard let status = await process.exitStatus(by: deadline) else {
+            process.send(.kill)
+            return "timed out after \(Self.initTimeout)"
+        }
+        guard status != .exited(0) else { return "" }
+        return "\(status): " + String(decoding: await process.capturedErrors(), as: UTF8.self)
     }
 
     private static func contents(
         of path: String, _ environment: RealEnvironment
-    ) async throws(ProcessClusterError) -> String {
+    ) async throws -> String {
         let files = environment.files
-        do throws(FileError) {
-            let bytes = try await environment.blocking(.disk) { () throws(FileError) in
-                try files.contents(of: path, limit: 64 << 20)
-            }
-            return String(decoding: bytes, as: UTF8.self)
-        } catch { throw .file(error) }
+        let bytes = try await environment.blocking(.disk) { () throws(FileError) in
+            try files.contents(of: path, limit: 64 << 20)
+        }
+        return String(decoding: bytes, as: UTF8.self)
     }
 }

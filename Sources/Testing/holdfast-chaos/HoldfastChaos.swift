@@ -173,7 +173,7 @@ enum HoldfastChaos {
             return Self.failed("cannot find the holdfast executable")
         }
         Terminal.write("cluster in \(directory)\n", to: .output)
-        do throws(ProcessClusterError) {
+        do {
             var plan = ProcessCluster.Plan(program: program, directory: directory)
             if case .machine(let machine, _) = scenario { machine.configure(&plan) }
             let cluster = try await ProcessCluster.create(plan, in: environment)
@@ -204,7 +204,7 @@ enum HoldfastChaos {
         }
         let lines: [String]
         let passed: Bool
-        do throws(ChaosError) {
+        do {
             switch scenario {
             case .killNodes(let minutes, let seed):
                 let plan = KillNodes.Plan(seed: announced(seed), span: .seconds(60 * minutes))

@@ -1,8 +1,8 @@
+import APITesting
 import ChaosKit
 import FileClient
 import Foundation
 import HTTPSyntax
-import HTTPTransport
 import IORuntime
 import Primitives
 import TestSupport
@@ -51,8 +51,7 @@ extension ClusterTests {
     private static func expectRanges(
         of target: String, _ content: [UInt8], _ fixture: ClusterFixture
     ) async throws {
-        var headers = HeaderBlock()
-        try headers.add("Range", "bytes=250000-250009,65530-65549,0-4,2-9")
+        let headers = [("Range", "bytes=250000-250009,65530-65549,0-4,2-9")]
         let edge = fixture.cluster.variables.edges[0]
         let answer = try await fixture.fetch(target, from: edge, headers)
         #expect(answer.status == .partialContent)
@@ -68,7 +67,7 @@ extension ClusterTests {
 
         // HEAD returns the same headers as GET, except those that vary per response.
         let whole = try await fixture.fetch(target, from: edge)
-        let head = try await fixture.fetch(target, from: edge, method: .head)
+        let head = try await fixture.fetch(target, from: edge, method: "HEAD")
         #expect(head.status == whole.status && head.body.isEmpty)
         #expect(Self.stableHeaders(head.headers) == Self.stableHeaders(whole.headers))
     }
@@ -178,15 +177,12 @@ extension ClusterTests {
 extension ClusterFixture {
     /// Sends an unauthenticated request to an edge.
     func fetch(
-        _ target: String, from edge: EdgeAddress, _ headers: HeaderBlock = HeaderBlock(),
-        method: HTTPSyntax.Method = .get
-    ) async throws -> (status: Status, headers: Headers, body: [UInt8]) {
-        let client = HTTPClient(self.environment, loop: self.cluster.loop)
-        defer { client.closeUnused() }
-        let request = try OutgoingRequest(method, target: target, host: edge.host, headers: headers)
-        let response = try await client.send(
-            request, to: edge.endpoint, deadline: self.cluster.loop.now + .seconds(60))
-        let head = response.head
-        return (head.status, head.headers, try await response.collect(limit: 1 << 20))
+        _ target: String, from edge: EdgeAddress, _ headers: [(String, String)] = [],
+        method: String = "GET"
+    ) async throws -> APIResponse {
+        var client = TestClient(of: self.cluster)
+        client.timeout = .seconds(60)
+        return try await client.exchange(
+            method, target, headers: [("Host", edge.host)] + headers, with: edge.address)
     }
 }

@@ -8,21 +8,21 @@ import Testing
     private static let nodes = (1...5).map { NodeID(UInt32($0)) }
     private static let fault = Duration.seconds(0)..<Duration.seconds(12)
 
-    private static func entry(
+    static func entry(
         _ action: ObjectOperation.Action, _ result: FileRequest.Result, _ milliseconds: Range<Int>,
         edge: NodeID = NodeID(1)
-    ) -> PartitionHistory.Entry {
-        PartitionHistory.Entry(
+    ) -> ChaosHistory.Entry {
+        ChaosHistory.Entry(
             FileRequest(edge: edge, api: .s3, drive: "drive", name: "file", action: action), result,
             during: .milliseconds(
                 milliseconds.lowerBound)..<Duration.milliseconds(milliseconds.upperBound))
     }
 
     /// Returns whether requests that ran one after another are linearizable.
-    private static func isLinearizable(
+    static func isLinearizable(
         _ requests: [(ObjectOperation.Action, FileRequest.Result)]
     ) -> Bool {
-        var history = PartitionHistory()
+        var history = ChaosHistory()
         history.entries = requests.enumerated().map { number, request in
             Self.entry(request.0, request.1, 2 * number..<2 * number + 1)
         }
@@ -64,7 +64,7 @@ import Testing
         _ fault: Partitions.Fault, unreadyFrom: Int = .max,
         edge: (_ milliseconds: Int) -> (FileRequest.Result, latency: Int)
     ) -> PartitionReport.Row {
-        var history = PartitionHistory()
+        var history = ChaosHistory()
         for time in stride(from: 0, through: 13_000, by: 500) {
             for node in Self.nodes {
                 let isAffected = node == NodeID(1) && time < 12_000

@@ -5,8 +5,7 @@ import Primitives
 
 /// Faults that copy a node's directories, and later start a node from the copy.
 extension MachineScenario.Fault {
-    static let restoredNode = Self(summary: "the disk returns to a snapshot") {
-        run, nodes throws(ProcessClusterError) in
+    static let restoredNode = Self(summary: "the disk returns to a snapshot") { run, nodes in
         try await run.whileStopped(nodes, run: "take_snapshot")
         try await run.cluster.wait(for: Self.span)
         try await run.awaitWrites()
@@ -18,7 +17,7 @@ extension MachineScenario.Fault {
     /// Takes the same steps twice from one snapshot, so that anything that is counted repeats.
     static let restoredCluster = Self(
         summary: "all disks return to a snapshot", nodeCount: 5, precedesLoad: true
-    ) { run, nodes throws(ProcessClusterError) in
+    ) { run, nodes in
         try await run.script("before_snapshot")
         try await run.whileStopped(nodes, run: "take_snapshot")
         try await run.script("before_restore")
@@ -29,8 +28,7 @@ extension MachineScenario.Fault {
         return "the backups are right, the devices lost nothing, and \(nonces)"
     }
 
-    static let clonedNode = Self(summary: "a clone runs beside the node") {
-        run, nodes throws(ProcessClusterError) in
+    static let clonedNode = Self(summary: "a clone runs beside the node") { run, nodes in
         // `ProcessCluster` knows the clone by a number that no node has.
         let (cluster, node, clone) = (run.cluster, nodes[0], NodeID(100 + nodes[0].rawValue))
         try await cluster.pause(node)
@@ -52,15 +50,13 @@ extension MachineScenario.Fault {
 
 extension MachineRun {
     /// Runs one of the steps in chaos/tools/steps.
-    func script(_ words: String...) async throws(ProcessClusterError) {
+    func script(_ words: String...) async throws {
         let plan = self.cluster.plan
         try await self.cluster.execute(
             ProcessCluster.tools + "/steps", [plan.program, plan.directory] + words)
     }
 
-    fileprivate func whileStopped(_ nodes: [NodeID], run step: String)
-        async throws(ProcessClusterError)
-    {
+    fileprivate func whileStopped(_ nodes: [NodeID], run step: String) async throws {
         try await self.cluster.kill(nodes)
         for node in nodes { try await self.script(step, self.cluster.directory(of: node)) }
         try await self.cluster.startAll()
@@ -68,7 +64,7 @@ extension MachineRun {
 
     /// Checks that a chunk's name, which determines its key and nonces, has the same ciphertext on
     /// all disks, including those that a snapshot replaced. Returns a summary.
-    fileprivate func checkNonces() async throws(ProcessClusterError) -> String {
+    fileprivate func checkNonces() async throws -> String {
         let search = [self.cluster.plan.directory, "-ignore_readdir_race", "-name", "*.segment"]
         var seen: [ChunkName: [SealedFrame]] = [:]
         for path in try await self.cluster.execute("find", search).split(separator: "\n") {
@@ -78,10 +74,11 @@ extension MachineRun {
             for record in records {
                 let old = seen.updateValue(record.frames, forKey: record.name)
                 if old == nil || old == record.frames { continue }
-                throw .expected("no reused nonce, but chunk \(record.name) has two ciphertexts")
+                throw ChaosError.expected(
+                    "no reused nonce, but chunk \(record.name) has two ciphertexts")
             }
         }
-        guard !seen.isEmpty else { throw .expected("chunks on the disks") }
+        guard !seen.isEmpty else { throw ChaosError.expected("chunks on the disks") }
         return "\(seen.count) chunks reuse no nonce"
     }
 

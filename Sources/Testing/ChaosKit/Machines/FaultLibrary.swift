@@ -14,7 +14,7 @@ enum FaultLibrary: FaultMechanism {
         plan.launcher = ["env", "LD_PRELOAD=../faults", "CHAOS_CONTROL=control"]
     }
 
-    static func install(in cluster: ProcessCluster) async throws(ProcessClusterError) {
+    static func install(in cluster: ProcessCluster) async throws {
         try await cluster.compile("faults", ["-shared", "-fPIC"])
         let zeros = String(repeating: "\0", count: 8 * Field.allCases.count)
         for node in cluster.nodes {
@@ -26,7 +26,7 @@ enum FaultLibrary: FaultMechanism {
     @discardableResult
     fileprivate static func set(
         _ field: Field, to value: Int64, for nodes: [NodeID], in run: MachineRun
-    ) async throws(ProcessClusterError) -> [Int64] {
+    ) async throws -> [Int64] {
         try await run.cluster.withFiles { files throws(FileError) in
             try nodes.map { node throws(FileError) in
                 let file = try files.open(run.cluster.directory(of: node) + "/control", .update)
@@ -42,9 +42,9 @@ enum FaultLibrary: FaultMechanism {
     /// - Throws: `.expected` if a node had none.
     fileprivate static func affectedSyncs(
         of nodes: [NodeID], in run: MachineRun
-    ) async throws(ProcessClusterError) -> Int64 {
+    ) async throws -> Int64 {
         let counts = try await Self.set(.affectedSyncs, to: 0, for: nodes, in: run)
-        guard !counts.contains(0) else { throw .expected("the fault to affect a sync") }
+        guard !counts.contains(0) else { throw ChaosError.expected("the fault to affect a sync") }
         return counts.reduce(0, +)
     }
 }
@@ -58,7 +58,7 @@ extension MachineScenario.Fault {
 
     /// Fails a single sync, so that a node that retried it would survive, and fail the scenario.
     private static func failedSync(_ field: FaultLibrary.Field, of file: String) -> Self {
-        Self(summary: "a sync of \(file) fails") { run, nodes throws(ProcessClusterError) in
+        Self(summary: "a sync of \(file) fails") { run, nodes in
             try await FaultLibrary.set(field, to: 1, for: nodes, in: run)
             try await run.expectExit(of: nodes[0], status: 70, saying: "Input/output error")
             _ = try await FaultLibrary.affectedSyncs(of: nodes, in: run)
@@ -69,8 +69,7 @@ extension MachineScenario.Fault {
     }
 
     static func slowSyncs(milliseconds: Int64, nodeCount: Int) -> Self {
-        Self(summary: "syncs take \(milliseconds) ms", nodeCount: nodeCount) {
-            run, nodes throws(ProcessClusterError) in
+        Self(summary: "syncs take \(milliseconds) ms", nodeCount: nodeCount) { run, nodes in
             try await FaultLibrary.set(
                 .syncDelayMilliseconds, to: milliseconds, for: nodes, in: run)
             try await run.cluster.wait(for: Self.span)
@@ -82,8 +81,7 @@ extension MachineScenario.Fault {
     }
 
     static func wrongClocks(hours: Int64) -> Self {
-        Self(summary: "all clocks are off by \(hours) h", nodeCount: 5) {
-            run, nodes throws(ProcessClusterError) in
+        Self(summary: "all clocks are off by \(hours) h", nodeCount: 5) { run, nodes in
             try await run.script("add_history", "file\(hours)")
             try await FaultLibrary.set(.clockOffsetSeconds, to: hours * 3600, for: nodes, in: run)
             try await run.script("use_wrong_clocks")
@@ -95,8 +93,7 @@ extension MachineScenario.Fault {
     }
 
     static func clockJump(seconds: Int64, nodeCount: Int) -> Self {
-        Self(summary: "the clock jumps by \(seconds) s", nodeCount: nodeCount) {
-            run, nodes throws(ProcessClusterError) in
+        Self(summary: "the clock jumps by \(seconds) s", nodeCount: nodeCount) { run, nodes in
             try await FaultLibrary.set(.clockOffsetSeconds, to: seconds, for: nodes, in: run)
             try await run.expect("the nodes to measure their clocks' offset") {
                 await run.cluster.statuses(of: nodes).allSatisfy {

@@ -9,8 +9,7 @@ extension MachineScenario.Fault {
     private static let maxRestarts = 10
 
     static func corruptSegments(nodeCount: Int) -> Self {
-        Self(summary: "bits flip in segments", nodeCount: nodeCount) {
-            run, nodes throws(ProcessClusterError) in
+        Self(summary: "bits flip in segments", nodeCount: nodeCount) { run, nodes in
             var flips = 0
             for node in nodes {
                 flips += try await Self.flipBits(in: "chunks/segments", ".segment", of: node, run)
@@ -18,8 +17,10 @@ extension MachineScenario.Fault {
             // Clients meet the corrupt chunks first. A scrub finds the rest.
             try await run.cluster.wait(for: .seconds(2))
             let text = try await run.holdfast(["scrub"], status: 1)
-            guard text.contains("had bad chunks") else { throw .expected("bad chunks: \(text)") }
-            try await run.expect("a scrub that finds nothing") { () throws(ProcessClusterError) in
+            guard text.contains("had bad chunks") else {
+                throw ChaosError.expected("bad chunks: \(text)")
+            }
+            try await run.expect("a scrub that finds nothing") {
                 try await run.cluster.wait(for: Self.span)
                 do { try await run.holdfast(["scrub"]) } catch { return false }
                 return true
@@ -29,14 +30,14 @@ extension MachineScenario.Fault {
     }
 
     static let corruptWriteAheadLog = Self(summary: "bits flip in the Raft log's write-ahead log") {
-        run, nodes throws(ProcessClusterError) in
+        run, nodes in
         try await run.cluster.kill(nodes)
         let flips = try await Self.flipBits(in: "meta/raft", ".log", of: nodes[0], run)
         return "\(flips) bits flipped; " + (try await Self.recover(nodes[0], mayRefuse: true, run))
     }
 
     static let corruptLogTables = Self(summary: "bits flip in the Raft log's tables") {
-        run, nodes throws(ProcessClusterError) in
+        run, nodes in
         // A restart moves the write-ahead log into tables. The largest one holds entries.
         try await run.cluster.kill(nodes)
         try await run.start(nodes)
@@ -47,36 +48,31 @@ extension MachineScenario.Fault {
         return "\(flips) bits flipped; " + (try await Self.recover(nodes[0], mayRefuse: true, run))
     }
 
-    static let corruptState = Self(summary: "bits flip in the groups' state") {
-        run, nodes throws(ProcessClusterError) in
+    static let corruptState = Self(summary: "bits flip in the groups' state") { run, nodes in
         // A graceful shutdown writes the state to tables.
         _ = try await run.cluster.terminate(nodes[0])
         let flips = try await Self.flipBits(in: "meta/state", ".sst", of: nodes[0], run)
         return "\(flips) bits flipped; " + (try await Self.recover(nodes[0], mayRefuse: false, run))
     }
 
-    static let lostChunks = Self(summary: "the chunk directory is lost") {
-        run, nodes throws(ProcessClusterError) in
+    static let lostChunks = Self(summary: "the chunk directory is lost") { run, nodes in
         let before = await run.status(of: nodes[0])?.store?.chunks ?? 0
-        guard before > 0 else { throw .expected("the node to have chunks") }
+        guard before > 0 else { throw ChaosError.expected("the node to have chunks") }
         try await Self.delete("data/chunks", of: nodes[0], run)
-        try await run.expect("the node to notice") { () throws(ProcessClusterError) in
+        try await run.expect("the node to notice") {
             try await run.log(of: nodes[0]).contains("chunk directory")
         }
         return "the node noticed that its \(before) chunks were gone"
     }
 
-    static let lostData = Self(summary: "the data directory is lost") {
-        run, nodes throws(ProcessClusterError) in
+    static let lostData = Self(summary: "the data directory is lost") { run, nodes in
         try await Self.delete("data", of: nodes[0], run)
         try await run.replace(nodes[0])
         return "the node refused to start, and was replaced"
     }
 
     /// Kills a node, deletes one of its directories, and starts it again.
-    private static func delete(
-        _ name: String, of node: NodeID, _ run: MachineRun
-    ) async throws(ProcessClusterError) {
+    private static func delete(_ name: String, of node: NodeID, _ run: MachineRun) async throws {
         let path = run.cluster.directory(of: node) + "/" + name
         try await run.cluster.kill([node])
         try await run.cluster.withFiles { files throws(FileError) in try files.removeTree(path) }
@@ -90,12 +86,11 @@ extension MachineScenario.Fault {
     ///   be replaced.
     private static func recover(
         _ node: NodeID, mayRefuse: Bool, _ run: MachineRun
-    ) async throws(ProcessClusterError) -> String {
+    ) async throws -> String {
         let oldBytes = try await run.log(of: node).utf8.count
         var (restarts, isRefusing) = (0, false)
         try await run.start([node])
         try await run.expect("the node to report the damage, and to recover") {
-            () throws(ProcessClusterError) in
             let isRunning = await run.cluster.processID(of: node) != nil
             let log = Substring(try await run.log(of: node).utf8.dropFirst(oldBytes))
             if isRunning {
@@ -106,7 +101,7 @@ extension MachineScenario.Fault {
             }
             isRefusing = mayRefuse && log.contains("holdfast node remove")
             if isRefusing { return true }
-            guard restarts < Self.maxRestarts else { throw .expected("fewer restarts") }
+            guard restarts < Self.maxRestarts else { throw ChaosError.expected("fewer restarts") }
             try await run.expectExit(of: node, status: 71, saying: "damaged")
             try await run.start([node])
             restarts += 1
@@ -124,12 +119,12 @@ extension MachineScenario.Fault {
     private static func flipBits(
         in directory: String, _ suffix: String, onlyLargest: Bool = false, of node: NodeID,
         _ run: MachineRun
-    ) async throws(ProcessClusterError) -> Int {
+    ) async throws -> Int {
         let root = "\(run.cluster.directory(of: node))/data/\(directory)"
         let script = #"find "$0" -name "*$1" -size +0 -exec ls -S {} +"#
         let paths = try await run.cluster.execute("sh", ["-c", script, root, suffix])
             .split(separator: "\n").map(String.init).prefix(onlyLargest ? 1 : .max)
-        guard !paths.isEmpty else { throw .expected("files to corrupt in \(root)") }
+        guard !paths.isEmpty else { throw ChaosError.expected("files to corrupt in \(root)") }
         try await run.cluster.withFiles { files throws(FileError) in
             var generator = SeededGenerator(seed: run.seed ^ UInt64(node.rawValue))
             for path in paths {

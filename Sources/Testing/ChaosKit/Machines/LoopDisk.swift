@@ -24,7 +24,7 @@ enum LoopDisk: FaultMechanism {
         return true
     }
 
-    static func install(in cluster: ProcessCluster) async throws(ProcessClusterError) {
+    static func install(in cluster: ProcessCluster) async throws {
         try await cluster.compile("cut-power")
         let script = """
             cd "$0" && mkdir -p disk/data && touch disk/scratch-disk && ln -s disk/data data &&
@@ -36,17 +36,17 @@ enum LoopDisk: FaultMechanism {
     }
 
     /// Returns the path at which other processes reach a running node's file system.
-    fileprivate static func path(
-        of node: NodeID, in run: MachineRun
-    ) async throws(ProcessClusterError) -> String {
-        guard let process = await run.cluster.processID(of: node) else { throw .notRunning(node) }
+    fileprivate static func path(of node: NodeID, in run: MachineRun) async throws -> String {
+        guard let process = await run.cluster.processID(of: node) else {
+            throw ChaosError.notRunning(node)
+        }
         return "/proc/\(process)/cwd/disk"
     }
 
     /// Allocates all but `leftBytes` of each node's free space to a file.
     fileprivate static func fill(
         _ nodes: [NodeID], leftBytes: UInt64, in run: MachineRun
-    ) async throws(ProcessClusterError) {
+    ) async throws {
         for node in nodes {
             let path = try await Self.path(of: node, in: run)
             try await run.cluster.withFiles { files throws(FileError) in
@@ -64,9 +64,7 @@ enum LoopDisk: FaultMechanism {
     }
 
     /// Deletes a node's filler. Returns `false` if the node has exited.
-    fileprivate static func free(
-        _ node: NodeID, in run: MachineRun
-    ) async throws(ProcessClusterError) -> Bool {
+    fileprivate static func free(_ node: NodeID, in run: MachineRun) async throws -> Bool {
         guard await run.status(of: node) != nil else { return false }
         let path = try await Self.path(of: node, in: run) + "/filler"
         try await run.cluster.withFiles { files throws(FileError) in try files.remove(path) }
@@ -76,7 +74,7 @@ enum LoopDisk: FaultMechanism {
 
 extension MachineScenario.Fault {
     static func powerCut(nodeCount: Int) -> Self {
-        Self(summary: "power cut", nodeCount: nodeCount) { run, nodes throws(ProcessClusterError) in
+        Self(summary: "power cut", nodeCount: nodeCount) { run, nodes in
             var disks: [String] = []
             for node in nodes { disks.append(try await LoopDisk.path(of: node, in: run)) }
             // A node must not see its disk fail, but must keep it mounted until it is shut down.
@@ -89,7 +87,9 @@ extension MachineScenario.Fault {
             for node in nodes {
                 let path = try await LoopDisk.path(of: node, in: run) + "/canary"
                 let text = try await run.cluster.text(of: path)
-                guard text == "synced" else { throw .expected("only synced bytes, not '\(text)'") }
+                guard text == "synced" else {
+                    throw ChaosError.expected("only synced bytes, not '\(text)'")
+                }
             }
             return "a file on each disk kept its synced bytes, and lost the others"
         }
@@ -97,8 +97,7 @@ extension MachineScenario.Fault {
 
     /// Leaves less than the default `--low-space-mib`, even without the ballast. No node may exit.
     static func lowSpace(nodeCount: Int) -> Self {
-        Self(summary: "64 MiB of free space", nodeCount: nodeCount) {
-            run, nodes throws(ProcessClusterError) in
+        Self(summary: "64 MiB of free space", nodeCount: nodeCount) { run, nodes in
             try await LoopDisk.fill(nodes, leftBytes: 64 << 20, in: run)
             try await run.expect("the nodes to report full disks") {
                 await run.cluster.statuses(of: nodes).allSatisfy { $0?.disk?.isFull == true }
@@ -113,8 +112,7 @@ extension MachineScenario.Fault {
 
     /// Takes all free space at once. A node either notices in time, or exits with status 72.
     static func noSpace(nodeCount: Int) -> Self {
-        Self(summary: "no free space", nodeCount: nodeCount) {
-            run, nodes throws(ProcessClusterError) in
+        Self(summary: "no free space", nodeCount: nodeCount) { run, nodes in
             try await LoopDisk.fill(nodes, leftBytes: 0, in: run)
             try await run.cluster.wait(for: Self.span)
             if nodes.count <= 2 { try await run.awaitWrites() }
@@ -135,8 +133,8 @@ extension MachineScenario.Fault {
 }
 
 extension MachineRun {
-    fileprivate func expect507() async throws(ProcessClusterError) {
-        let object = RemotePath(bucket: ChaosWorkload.bucketName(0), key: "refused")
+    fileprivate func expect507() async throws {
+        let object = RemotePath(bucket: WorkloadPlan.durability.drives[0], key: "refused")
         var limits = EdgeAttempts.Limits()
         limits.maxRounds = 1
         do throws(FileClientError) {
@@ -146,8 +144,8 @@ extension MachineRun {
             if case .retriesExhausted(_, _, _, let refusal?, _) = error, refusal.status == 507 {
                 return
             }
-            throw .expected("status 507, not: \(error)")
+            throw ChaosError.expected("status 507, not: \(error)")
         }
-        throw .expected("full disks to refuse a write")
+        throw ChaosError.expected("full disks to refuse a write")
     }
 }

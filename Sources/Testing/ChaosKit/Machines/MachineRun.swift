@@ -16,7 +16,7 @@ package struct MachineRun: Sendable {
     let cluster: ProcessCluster
     let seed: UInt64
     let report: @Sendable (String) -> Void
-    private let history: ChaosHistory
+    private let workload: ChaosWorkload
 
     /// - Parameter report: Called with each line of progress.
     package init(
@@ -25,32 +25,23 @@ package struct MachineRun: Sendable {
         self.cluster = cluster
         self.seed = seed
         self.report = report
-        self.history = ChaosHistory(bucketCount: ChaosWorkload.bucketCount, on: cluster.loop)
+        self.workload = ChaosWorkload(.durability, on: cluster, seed: seed)
     }
 
     /// Runs a scenario on a cluster whose plan it has configured. The caller must be on the
     /// cluster's loop.
     ///
     /// - Throws: `ChaosError` if a fault didn't strike, or the cluster didn't react as documented.
-    package func run(_ scenario: MachineScenario) async throws(ChaosError) -> ChaosReport {
-        do throws(ProcessClusterError) {
-            try await scenario.mechanism?.install(in: self.cluster)
-            for fault in scenario.faults where fault.precedesLoad {
-                try await self.cluster.startAll()
-                try await self.inject(fault, into: self.cluster.nodes)
-            }
-        } catch { throw .cluster(error) }
-        let (loop, history) = (self.cluster.loop, self.history)
-        let workload = ChaosWorkload(self.cluster, history, seed: self.seed)
+    package func run(_ scenario: MachineScenario) async throws -> ChaosReport {
+        try await scenario.mechanism?.install(in: self.cluster)
+        for fault in scenario.faults where fault.precedesLoad {
+            try await self.cluster.startAll()
+            try await self.inject(fault, into: self.cluster.nodes)
+        }
         var generator = SeededGenerator(seed: self.seed)
         var order = self.cluster.nodes.shuffled(using: &generator)
-        let began = loop.now
-        try await self.cluster.run(
-            preparing: { () throws(FileClientError) in
-                try await ChaosWorkload.createBuckets(in: self.cluster)
-            },
-            under: { await workload.run() }, endedBy: { await history.end() }
-        ) { () throws(ProcessClusterError) in
+        try await self.workload.createBuckets()
+        try await self.workload.run {
             try await self.awaitWrites()
             for fault in scenario.faults where !fault.precedesLoad {
                 try await self.cluster.wait(for: Self.warmUp)
@@ -59,26 +50,19 @@ package struct MachineRun: Sendable {
                 order.append(order.removeFirst())
             }
         }
-        let ended = loop.now
-        do throws(ProcessClusterError) {
-            try await self.awaitHealth()
-            try await self.cluster.kill(Array(order.prefix(2)))
-        } catch { throw .cluster(error) }
+        try await self.awaitHealth()
+        try await self.cluster.kill(Array(order.prefix(2)))
         self.report("reading everything back, with two nodes down")
-        await workload.readEverything(through: Array(order.dropFirst(2)))
-        return await ChaosReport(
-            history, seed: self.seed, span: ended - began, checkSpan: loop.now - ended)
+        return await ChaosReport(of: self.workload, readingThrough: Array(order.dropFirst(2)))
     }
 
-    private func inject(
-        _ fault: MachineScenario.Fault, into nodes: [NodeID]
-    ) async throws(ProcessClusterError) {
+    private func inject(_ fault: MachineScenario.Fault, into nodes: [NodeID]) async throws {
         let began = self.cluster.loop.now
         let names = nodes.map(\.description).joined(separator: ", ")
         let summary = "node\(nodes.count > 1 ? "s" : "") \(names): \(fault.summary)"
         self.report(summary)
         let proof: String
-        do throws(ProcessClusterError) { proof = try await fault.inject(self, nodes) } catch {
+        do { proof = try await fault.inject(self, nodes) } catch {
             self.cluster.timeline.fault("\(summary) (failed)", since: began)
             throw error
         }
@@ -94,27 +78,27 @@ package struct MachineRun: Sendable {
     /// - Throws: `.expected(goal)` after the timeout.
     func expect(
         _ goal: String, within timeout: Duration = Self.stepTimeout,
-        _ condition: () async throws(ProcessClusterError) -> Bool
-    ) async throws(ProcessClusterError) {
+        _ condition: () async throws -> Bool
+    ) async throws {
         let isMet = try await self.cluster.wait(
             within: timeout, pollingEvery: Self.pollInterval, until: condition)
         guard !isMet else { return }
         let problems = await self.cluster.status()?.problems ?? []
-        throw .expected("\(goal) within \(timeout); failing health checks: \(problems)")
+        throw ChaosError.expected("\(goal) within \(timeout); failing health checks: \(problems)")
     }
 
     /// Waits until every bucket has acknowledged a new write.
-    func awaitWrites() async throws(ProcessClusterError) {
-        let began = self.cluster.loop.now
-        try await self.expect("a write in every bucket", within: KillNodes.recoveryTimeout) {
-            await self.history.hasWrittenEverywhere(since: began)
+    func awaitWrites() async throws {
+        let began = self.workload.now
+        try await self.expect("a write in every bucket", within: ChaosWorkload.recoveryTimeout) {
+            await self.workload.recovery(from: began).everyBucket != nil
         }
     }
 
     /// Waits until all nodes are ready and vote, no health check fails, and no copy is missing.
-    func awaitHealth() async throws(ProcessClusterError) {
+    func awaitHealth() async throws {
         let count = self.cluster.nodes.count
-        try await self.expect("a healthy cluster") { () throws(ProcessClusterError) in
+        try await self.expect("a healthy cluster") {
             try await self.cluster.checkAllRunning()
             guard let status = await self.cluster.status() else { return false }
             // No check fails while a new leader has yet to count its group's missing copies.
@@ -133,12 +117,12 @@ package struct MachineRun: Sendable {
         await self.cluster.statuses(of: [node])[0]
     }
 
-    func log(of node: NodeID) async throws(ProcessClusterError) -> String {
+    func log(of node: NodeID) async throws -> String {
         try await self.cluster.text(of: self.cluster.directory(of: node) + "/log")
     }
 
     /// Starts nodes on their ports, without waiting for them.
-    func start(_ nodes: [NodeID], _ arguments: [String] = []) async throws(ProcessClusterError) {
+    func start(_ nodes: [NodeID], _ arguments: [String] = []) async throws {
         for node in nodes {
             let listeners = self.cluster.listenerArguments(of: node)
             try await self.cluster.start(node, arguments: listeners + arguments)
@@ -146,21 +130,17 @@ package struct MachineRun: Sendable {
     }
 
     /// Waits for a node to exit with a status, and with a message that contains `text`.
-    func expectExit(
-        of node: NodeID, status: Int32, saying text: String
-    ) async throws(ProcessClusterError) {
+    func expectExit(of node: NodeID, status: Int32, saying text: String) async throws {
         let found = try await self.cluster.awaitExit(node, within: Self.stepTimeout)
         let log = await self.cluster.logTail(of: node)
         guard found == .exited(status), log.contains(text) else {
-            throw .exited(node, found, log: log)
+            throw ChaosError.exited(node, found, log: log)
         }
     }
 
     /// Runs an operator's command.
     @discardableResult
-    func holdfast(
-        _ words: [String], status: Int32 = 0
-    ) async throws(ProcessClusterError) -> String {
+    func holdfast(_ words: [String], status: Int32 = 0) async throws -> String {
         let plan = self.cluster.plan
         return try await self.cluster.execute(
             plan.program, words + ["--dir", plan.directory], status: status)
@@ -168,7 +148,7 @@ package struct MachineRun: Sendable {
 
     /// Waits for a node to refuse to start, and follows the steps in its message. The new node has
     /// another ID, but keeps the directory and the ports, so `ProcessCluster` knows it as `node`.
-    func replace(_ node: NodeID) async throws(ProcessClusterError) {
+    func replace(_ node: NodeID) async throws {
         try await self.expectExit(of: node, status: 1, saying: "holdfast node remove")
         try await self.awaitWrites()
         try await self.holdfast(["node", "remove", "\(node)", "--lost"])

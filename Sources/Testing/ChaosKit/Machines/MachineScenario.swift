@@ -7,7 +7,7 @@ package struct MachineScenario: Sendable {
         /// Injects the fault, checks the reaction, and ends the fault. Returns the proof that it
         /// struck, and throws if there is none.
         typealias Injection =
-            @Sendable (MachineRun, [NodeID]) async throws(ProcessClusterError) -> String
+            @Sendable (MachineRun, [NodeID]) async throws -> String
 
         let summary: String
         var nodeCount = 1
@@ -100,5 +100,5 @@ package struct MachineScenario: Sendable {
 protocol FaultMechanism: Sendable {
     static func configure(_ plan: inout ProcessCluster.Plan)
     /// Creates the mechanism's files in the cluster's directory, before any node starts.
-    static func install(in cluster: ProcessCluster) async throws(ProcessClusterError)
+    static func install(in cluster: ProcessCluster) async throws
 }

@@ -21,7 +21,7 @@ package struct PartitionReport: Sendable {
 
         /// - Parameter fault: When the fault was in effect.
         package init(
-            _ schedule: FaultSchedule, during fault: Range<Duration>, _ history: PartitionHistory
+            _ schedule: FaultSchedule, during fault: Range<Duration>, _ history: ChaosHistory
         ) {
             let (healthy, cutOff) = (schedule.healthy, schedule.cutOff)
             self.schedule = schedule
@@ -38,9 +38,7 @@ package struct PartitionReport: Sendable {
                 history.violations.map { "found no linearization of \($0)" }
                 + history.entries.compactMap { entry in
                     guard case .unexpected(let status) = entry.result else { return nil }
-                    let request = entry.request
-                    return "edge \(request.edge) returned \(status) for a \(request.action) of "
-                        + "\(request.path) through \(request.api)"
+                    return "status \(status) for \(entry.request)"
                 }
         }
 
@@ -102,6 +100,7 @@ package struct PartitionReport: Sendable {
     }
 }
 
-private func text(_ time: Duration?) -> String {
+/// Formats a time in milliseconds, where `nil` means never.
+func text(_ time: Duration?) -> String {
     time.map { "\($0.wholeNanoseconds / 1_000_000) ms" } ?? "never"
 }

@@ -1,3 +1,6 @@
+import APITesting
+import FileClient
+import Formats
 import IORuntime
 import Linearizability
 import Primitives
@@ -24,8 +27,6 @@ package struct Partitions: Sendable {
 
     /// How long the load runs before a fault, and after the recovery.
     private static let quietPeriod: Duration = .seconds(1)
-    /// The time after which a lack of progress fails the scenario.
-    private static let recoveryTimeout: Duration = .seconds(30)
     private static let pollInterval: Duration = .milliseconds(200)
 
     private let plan: Plan
@@ -50,35 +51,29 @@ package struct Partitions: Sendable {
     ///
     /// - Throws: `ChaosError` if the drives cannot be created, or a node exits or isn't ready in
     ///   time.
-    package func run() async throws(ChaosError) -> PartitionReport {
+    package func run() async throws -> PartitionReport {
         defer { self.cluster.loop.spawn { await self.network.close() } }
-        do { try await self.start() } catch { throw .cluster(error) }
-        let requester = try await DriveRequester(on: self.cluster)
+        try await self.start()
+        let user = try await self.createDrives()
         var generator = SeededGenerator(seed: self.plan.seed)
         var rows: [PartitionReport.Row] = []
-        do throws(ProcessClusterError) {
-            try await self.awaitAccess(requester)
-            for (number, fault) in zip(1..., self.plan.faults) {
-                let schedule = try await self.schedule(fault, &generator)
-                self.report("\(number) of \(self.plan.faults.count): \(schedule.summary)")
-                let name = "\(number)-\(fault.rawValue)"
-                let workload = PartitionWorkload(
-                    on: self.cluster, requester, prefix: name, seed: generator.next())
-                let load = self.cluster.loop.spawn { await workload.run() }
-                defer { load.cancel() }
-                let time = try await self.inject(schedule, under: workload)
-                await workload.end()
-                await load.finished()
-                let history = await workload.history
-                try await self.save(history, fault: time, as: name)
-                rows.append(PartitionReport.Row(schedule, during: time, history))
-            }
-        } catch { throw .cluster(error) }
+        try await self.awaitAccess(of: user)
+        for (number, fault) in zip(1..., self.plan.faults) {
+            let schedule = try await self.schedule(fault, &generator)
+            self.report("\(number) of \(self.plan.faults.count): \(schedule.summary)")
+            let name = "\(number)-\(fault.rawValue)"
+            let workload = ChaosWorkload(
+                .partitions, on: self.cluster, as: user, prefix: name, seed: generator.next())
+            let time = try await workload.run { try await self.inject(schedule, under: workload) }
+            let history = await workload.history
+            try await self.save(history, fault: time, as: name)
+            rows.append(PartitionReport.Row(schedule, during: time, history))
+        }
         return PartitionReport(rows: rows)
     }
 
     /// Starts the proxies, and nodes that dial each other through them.
-    private func start() async throws(ProcessClusterError) {
+    private func start() async throws {
         try await self.change(from: NetworkState(), to: NetworkState())
         for node in self.cluster.nodes {
             try await self.cluster.setPeers(of: node) {
@@ -88,17 +83,45 @@ package struct Partitions: Sendable {
         try await self.cluster.startAll()
     }
 
+    /// Signs the administrator in, and creates the drives and an access key.
+    private func createDrives() async throws -> TestClient<ProcessCluster> {
+        var user = TestClient(of: self.cluster, name: "admin")
+        @discardableResult
+        func call(_ method: String, _ path: String, _ json: JSONValue) async throws -> JSONValue? {
+            let response = try await user.exchange(
+                method, "/v1/" + path, headers: [("Content-Type", "application/json")],
+                body: json.bytes, with: self.cluster.edge(of: NodeID(1)).address)
+            if response.isSuccess { return response.document }
+            throw ChaosError.expected("\(method) /v1/\(path) to succeed: \(response.text)")
+        }
+        let password = try await self.cluster.administratorPassword()
+        let session = try await call(
+            "POST", "sessions",
+            ["username": "admin", "password": .text(password), "label": "chaos"])
+        user.token = session?["token"]?.text ?? ""
+        try await call("POST", "teams", ["name": "chaos"])
+        try await call("PUT", "teams/chaos/members/admin", ["role": "manager"])
+        for drive in WorkloadPlan.partitions.drives {
+            try await call("POST", "teams/chaos/drives", ["name": .text(drive)])
+        }
+        let key = try await call("POST", "access-keys", .object([]))
+        return user.with(accessKey: key?["id"]?.text ?? "", secret: key?["secret"]?.text ?? "")
+    }
+
     /// Waits until the edge that created the team no longer has the user cached without it.
-    private func awaitAccess(_ requester: DriveRequester) async throws(ProcessClusterError) {
-        for api in FileRequest.API.allCases {
+    private func awaitAccess(of user: TestClient<ProcessCluster>) async throws {
+        let (edge, plan) = (NodeID(1), WorkloadPlan.partitions)
+        for api in plan.apis {
             let request = FileRequest(
-                edge: NodeID(1), api: api, drive: DriveRequester.drives[0], name: "first",
-                action: .put(0, .none))
+                edge: edge, api: api, drive: plan.drives[0], name: "first", action: .put(0, .none))
             let isServed = try await self.cluster.wait(
-                within: Self.recoveryTimeout, pollingEvery: Self.pollInterval
-            ) { await requester.send(request) == .served(.done) }
+                within: ChaosWorkload.recoveryTimeout, pollingEvery: Self.pollInterval
+            ) {
+                await request.send(to: edge, as: user, contents: FileContents(seed: 0))
+                    == .served(.done)
+            }
             guard isServed else {
-                throw .notReady([request.edge], log: await self.cluster.logTail(of: request.edge))
+                throw ChaosError.notReady([edge], log: await self.cluster.logTail(of: edge))
             }
         }
     }
@@ -106,7 +129,7 @@ package struct Partitions: Sendable {
     /// Aims a fault at the leader of a random data group.
     private func schedule(
         _ fault: Fault, _ generator: inout SeededGenerator
-    ) async throws(ProcessClusterError) -> FaultSchedule {
+    ) async throws -> FaultSchedule {
         try await self.cluster.awaitReady(self.cluster.nodes)
         let leaders = Set(await self.cluster.leaders().filter { $0.key != 0 }.values)
         var nodes = self.cluster.nodes.shuffled(using: &generator)
@@ -116,8 +139,8 @@ package struct Partitions: Sendable {
 
     /// Injects a fault, heals it, and waits for the recovery. Returns when it was in effect.
     private func inject(
-        _ schedule: FaultSchedule, under workload: PartitionWorkload
-    ) async throws(ProcessClusterError) -> Range<Duration> {
+        _ schedule: FaultSchedule, under workload: ChaosWorkload
+    ) async throws -> Range<Duration> {
         try await self.cluster.wait(for: Self.quietPeriod)
         let (began, start) = (workload.now, self.cluster.loop.now)
         let oldHolds = await self.network.holdCount
@@ -129,25 +152,25 @@ package struct Partitions: Sendable {
         }
         let healed = workload.now
         let holds = await self.network.holdCount - oldHolds
-        guard holds > 0 else { throw .expected("the fault to hold back traffic between nodes") }
+        guard holds > 0 else {
+            throw ChaosError.expected("the fault to hold back traffic between nodes")
+        }
         self.report("  the proxies held back traffic \(holds) times")
         self.cluster.timeline.fault(schedule.summary, since: start)
         try await self.change(from: state, to: NetworkState())
         _ = try await self.cluster.wait(
-            within: Self.recoveryTimeout, pollingEvery: Self.pollInterval
-        ) { () throws(ProcessClusterError) in
+            within: ChaosWorkload.recoveryTimeout, pollingEvery: Self.pollInterval
+        ) {
             try await self.cluster.checkAllRunning()
             return await workload.history.recovery(
-                of: DriveRequester.drives, at: self.cluster.nodes, from: healed) != nil
+                of: WorkloadPlan.partitions.drives, at: self.cluster.nodes, from: healed) != nil
         }
         try await self.cluster.wait(for: Self.quietPeriod)
         return began..<healed
     }
 
-    private func change(
-        from old: NetworkState, to new: NetworkState
-    ) async throws(ProcessClusterError) {
-        do { try await self.network.apply(new) } catch { throw .proxy(error) }
+    private func change(from old: NetworkState, to new: NetworkState) async throws {
+        do { try await self.network.apply(new) } catch { throw ChaosError.proxy(error) }
         if let node = old.paused { try await self.cluster.resume(node) }
         if let node = old.killed { try await self.cluster.start(node) }
         if let node = new.paused { try await self.cluster.pause(node) }
@@ -156,16 +179,14 @@ package struct Partitions: Sendable {
 
     /// Writes a history to `NAME.history`, one request per line.
     private func save(
-        _ history: PartitionHistory, fault: Range<Duration>, as name: String
-    ) async throws(ProcessClusterError) {
+        _ history: ChaosHistory, fault: Range<Duration>, as name: String
+    ) async throws {
         func text(_ time: Range<Duration>) -> String {
             let (start, end) = (time.lowerBound.wholeNanoseconds, time.upperBound.wholeNanoseconds)
             return "\(start / 1_000)-\(end / 1_000) µs"
         }
         let lines = history.entries.map { entry in
-            let request = entry.request
-            return "\(text(entry.time)) edge \(request.edge) \(request.api) \(request.path) "
-                + "\(request.action): \(entry.result)\n"
+            "\(text(entry.time)) \(entry.request): \(entry.result)\n"
         }
         try await self.cluster.write(
             "\(text(fault)) fault\n" + lines.joined(),

@@ -1,8 +1,8 @@
 import Linearizability
 import Primitives
 
-/// What clients saw before, during and after one fault. Times count from the start of the load.
-package struct PartitionHistory: Sendable {
+/// What the clients of a `ChaosWorkload` saw. Times count from its creation.
+package struct ChaosHistory: Sendable {
     /// A request that has ended.
     @Memberwise package struct Entry: Sendable {
         @Label("_") package let request: FileRequest
@@ -36,6 +36,13 @@ package struct PartitionHistory: Sendable {
         Dictionary(grouping: self.entries, by: \.request.path)
             .filter { LinearizabilityChecker.check(Self.operations($0.value)) != .linearizable }
             .keys.sorted()
+    }
+
+    /// Returns a few requests that prove that a file's history isn't linearizable.
+    func offendingPart(of path: String) -> [Entry] {
+        let entries = self.entries.filter { $0.request.path == path }
+        let calls = LinearizabilityChecker.offendingPart(of: Self.operations(entries)).map(\.call)
+        return entries.filter { calls.contains(Int($0.time.lowerBound.wholeNanoseconds)) }
     }
 
     /// Translates one file's requests for the checker.
@@ -73,9 +80,26 @@ package struct PartitionHistory: Sendable {
 
     // MARK: - Availability
 
+    /// The longest time without an acknowledged write, from the start of the first write.
+    package var longestWriteGap: Duration {
+        let first = self.entries.filter { $0.request.action != .get }.map(\.time.lowerBound).min()
+        let ends = self.entries.filter { $0.result == .served(.done) }.map(\.time.upperBound)
+        return zip([first ?? .zero] + ends, ends).map { $1 - $0 }.max() ?? .zero
+    }
+
+    /// Returns the time from `start` until each drive had acknowledged a write begun after it.
+    func timesToWrite(from start: Duration) -> [String: Duration] {
+        let writes = self.entries.reversed().prefix { $0.time.upperBound >= start }
+            .filter { $0.time.lowerBound >= start && $0.result == .served(.done) }
+        return Dictionary(
+            writes.map { ($0.request.drive, $0.time.upperBound - start) }, uniquingKeysWith: min)
+    }
+
     /// Returns the requests at `edges` that were in progress at some time during `fault`.
     package func entries(at edges: [NodeID], during fault: Range<Duration>) -> [Entry] {
-        self.entries.filter { edges.contains($0.request.edge) && $0.time.overlaps(fault) }
+        self.entries.filter {
+            $0.request.edge.map(edges.contains) == true && $0.time.overlaps(fault)
+        }
     }
 
     /// Returns the longest that a client of `edges` waited. After a failed request, the wait lasts
@@ -129,7 +153,7 @@ package struct PartitionHistory: Sendable {
             })
     }
 
-    private func wait(for drive: String, at edge: NodeID, from start: Duration) -> Duration? {
+    private func wait(for drive: String, at edge: NodeID?, from start: Duration) -> Duration? {
         self.entries.first {
             $0.time.lowerBound >= start && $0.request.edge == edge && $0.isServed
                 && $0.request.drive == drive
