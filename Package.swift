@@ -318,6 +318,7 @@ let all: [Target] = [
         APITesting Catalog CatalogNames ClusterClient Cryptography DriveAccess Formats HTTPSyntax
         IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedRuntime Simulation Wire
         """),
+    module("Tests/Support/MemoryIO", "IORuntime Primitives"),
     module("Tests/Support/StoreContract", "OrderedStorage Primitives"),
     module("Tests/Support/TestSupport", ""),
     tests("Tests/Base/OrderedStorageTests", "OrderedStorage Primitives StoreContract"),
@@ -344,11 +345,12 @@ let all: [Target] = [
     tests("Tests/Core/SigningTests", "Cryptography Primitives Signing"),
     tests("Tests/Core/SyncPlanTests", "OrderedStorage Primitives SyncPlan TestSupport"),
     tests("Tests/Runtime/CompressionTests", "Compression Primitives"),
-    tests("Tests/Runtime/CryptographyTests", "Cryptography IORuntime Primitives"),
+    tests("Tests/Runtime/CryptographyTests", "Cryptography IORuntime MemoryIO Primitives"),
     tests(
         "Tests/Runtime/HTTPTransportTests",
         """
-        CNghttp2 Cryptography HTTPSyntax HTTPTransport IORuntime Primitives Signing SimulatedRuntime
+        CNghttp2 Cryptography HTTPSyntax HTTPTransport IORuntime MemoryIO Primitives Signing
+        SimulatedRuntime
         """),
     tests("Tests/Runtime/IORuntimeTests", "CLinux IORuntime Primitives"),
     tests(

@@ -1,5 +1,6 @@
 import Cryptography
 import IORuntime
+import MemoryIO
 import Primitives
 import Testing
 
@@ -104,7 +105,7 @@ import Testing
         let pipe = Box(handshake.streams.client.outgoing)
         let read = Box<[Saying]>([])
         let failure = Box<StreamError?>(nil)
-        let isDone = loop.run {
+        try loop.run {
             let deadline = loop.now + .seconds(10)
             let sending = loop.spawn {
                 do throws(StreamError) {
@@ -127,7 +128,6 @@ import Testing
             server.close()
             await sending.finished()
         }
-        #expect(isDone)
         return (read.value, failure.value)
     }
 
@@ -149,7 +149,7 @@ import Testing
         let before = handshake.streams.client.outgoing.count
         let saying = Saying(0, 50_000, seed: 7)
         let wire = Box<[UInt8]>([])
-        _ = try Self.carry([saying], over: handshake) { pipe in pipe.edit { wire.value = $0 } }
+        _ = try Self.carry([saying], over: handshake) { wire.value = $0.bytes }
         #expect(handshake.streams.client.outgoing.count - before == 50_021)
         #expect(wire.value.prefix(5) == [0, 0, 0, 0xc3, 0x50])
         #expect(wire.value.dropFirst(21) == saying.payload[...])
@@ -163,7 +163,7 @@ import Testing
         for place in places {
             let (read, error) = try Self.carry(
                 [saying], over: self.handshake(capacity: 4_000_000)
-            ) { pipe in pipe.edit { $0[place] ^= 1 << UInt8(place % 8) } }
+            ) { $0.bytes[place] ^= 1 << UInt8(place % 8) }
             #expect(read.isEmpty && error != nil, "byte \(place)")
         }
     }
@@ -180,7 +180,7 @@ import Testing
         for (number, change) in changes.enumerated() {
             let (read, error) = try Self.carry(
                 sayings, over: self.handshake(capacity: 4_000_000)
-            ) { $0.edit(change) }
+            ) { change(&$0.bytes) }
             #expect(error == refused)
             #expect(read.count == (number == 2 ? 1 : 0))
         }
@@ -194,7 +194,7 @@ import Testing
             let (client, server) = (try handshake.client.get(), try handshake.server.get())
             let loop = handshake.loop
             let failure = Box<StreamError?>(nil)
-            let isDone = loop.run {
+            try loop.run {
                 let deadline = loop.now + .seconds(1)
                 do throws(StreamError) {
                     if comes {
@@ -207,7 +207,6 @@ import Testing
                     }
                 } catch { failure.value = error }
             }
-            #expect(isDone)
             #expect(
                 failure.value
                     == .insecure(

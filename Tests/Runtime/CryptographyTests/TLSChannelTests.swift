@@ -1,5 +1,6 @@
 import Cryptography
 import IORuntime
+import MemoryIO
 import Primitives
 import Testing
 
@@ -44,7 +45,7 @@ import Testing
         let down = Self.noise(500_003, seed: 2)
         let received = Box<(atServer: [UInt8], atClient: [UInt8])>(([], []))
         let loop = handshake.loop
-        let isDone = loop.run {
+        try loop.run {
             let deadline = loop.now + .seconds(100)
             let error = await Self.catching { () throws(StreamError) in
                 let sending = loop.spawn {
@@ -74,7 +75,6 @@ import Testing
             }
             #expect(error == nil)
         }
-        #expect(isDone)
         #expect(received.value.atServer == up)
         #expect(received.value.atClient == down)
     }
@@ -86,7 +86,7 @@ import Testing
         let request = Self.noise(100_000, seed: 3)
         let loop = handshake.loop
         let answer = Box<[UInt8]>([])
-        let isDone = loop.run {
+        try loop.run {
             let deadline = loop.now + .seconds(10)
             let serving = loop.spawn {
                 let error = await Self.catching { () throws(StreamError) in
@@ -104,7 +104,6 @@ import Testing
             #expect(error == nil)
             await serving.finished()
         }
-        #expect(isDone)
         #expect(answer.value == [1, 2, 3])
     }
 
@@ -113,14 +112,14 @@ import Testing
         let client = try handshake.client.get()
         let loop = handshake.loop
         let error = Box<StreamError?>(nil)
-        _ = loop.run {
+        try loop.run {
             error.value = await Self.catching { () throws(StreamError) in
                 try await client.write(
                     [UInt8](repeating: 1, count: 1_000_000), by: loop.now + .seconds(3))
             }
         }
         #expect(error.value == .deadlineExceeded)
-        #expect(loop.now >= Instant(nanoseconds: 3_000_000_000))
+        #expect(loop.now >= MemoryLoop.start + .seconds(3))
     }
 
     @Test func `many short buffers share one record`() throws {
@@ -132,7 +131,7 @@ import Testing
         let joined = Array(pieces.joined())
         let loop = handshake.loop
         let received = Box<[UInt8]>([])
-        _ = loop.run {
+        try loop.run {
             let error = await Self.catching { () throws(StreamError) in
                 let taken = try client.writeNow(joined, inPiecesOf: 10)
                 #expect(taken == 1_000)
@@ -151,7 +150,7 @@ import Testing
         let client = try handshake.client.get()
         let server = try handshake.server.get()
         let loop = handshake.loop
-        let isDone = loop.run {
+        try loop.run {
             let deadline = loop.now + .seconds(1)
             let error = await Self.catching { () throws(StreamError) in
                 try await client.write([1], by: deadline)
@@ -167,7 +166,6 @@ import Testing
             }
             #expect(late == .closed)
         }
-        #expect(isDone)
     }
 
     @Test func `truncation is distinguished from a clean close`() throws {
@@ -176,11 +174,11 @@ import Testing
         let server = try handshake.server.get()
         let loop = handshake.loop
         let error = Box<StreamError?>(nil)
-        _ = loop.run {
+        try loop.run {
             let deadline = loop.now + .seconds(1)
             error.value = await Self.catching { () throws(StreamError) in
                 try await client.write([1], by: deadline)
-                handshake.streams.client.outgoing.end()
+                handshake.streams.client.finishWriting()
                 _ = try await server.readAll(by: deadline)
             }
         }
@@ -192,7 +190,7 @@ import Testing
         let client = try handshake.client.get()
         let loop = handshake.loop
         let errors = Box<[StreamError?]>([])
-        let isDone = loop.run {
+        try loop.run {
             let deadline = loop.now + .seconds(50)
             let writing = loop.spawn {
                 let error = await Self.catching { () throws(StreamError) in
@@ -210,9 +208,8 @@ import Testing
             await writing.finished()
             await reading.finished()
         }
-        #expect(isDone)
         #expect(errors.value == [.closed, .closed])
-        #expect(loop.now < Instant(nanoseconds: 1_000_000_000))
+        #expect(loop.now < MemoryLoop.start + .seconds(1))
     }
 
     @Test func `an error on one connection does not leak into another`() throws {
@@ -224,7 +221,7 @@ import Testing
         bad.streams.client.outgoing.flip = (bad.streams.client.outgoing.count + 10, 1)
         let badClient = try bad.client.get()
         let error = Box<StreamError?>(nil)
-        _ = bad.loop.run {
+        try bad.loop.run {
             error.value = await Self.catching { () throws(StreamError) in
                 try await badClient.write([1, 2, 3], by: bad.loop.now + .seconds(1))
                 _ = try await broken.readAll(limit: 3, by: bad.loop.now + .seconds(1))
@@ -232,7 +229,7 @@ import Testing
         }
         #expect(error.value == .insecure("decryption failed or bad record mac"))
         let received = Box<[UInt8]>([])
-        _ = good.loop.run {
+        try good.loop.run {
             _ = await Self.catching { () throws(StreamError) in
                 try await client.write([7], by: good.loop.now + .seconds(1))
                 received.value = try await server.readAll(
@@ -258,7 +255,7 @@ import Testing
             let (sender, receiver) = isUpward ? (client, server) : (server, client)
             let received = Box<[UInt8]>([])
             let error = Box<StreamError?>(nil)
-            _ = handshake.loop.run {
+            try handshake.loop.run {
                 error.value = await Self.catching { () throws(StreamError) in
                     let deadline = handshake.loop.now + .seconds(1)
                     try await sender.write(message, by: deadline)

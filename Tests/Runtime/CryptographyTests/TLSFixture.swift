@@ -1,6 +1,7 @@
 import Cryptography
 import Foundation
 import IORuntime
+import MemoryIO
 import Primitives
 import Testing
 
@@ -38,9 +39,15 @@ struct TLSFixture {
     }
 }
 
+/// A result that a task leaves for the test. `@unchecked Sendable`: one thread runs both.
+final class Box<Value>: @unchecked Sendable {
+    var value: Value
+    init(_ value: Value) { self.value = value }
+}
+
 /// The results of a handshake on both sides.
 struct Handshake {
-    let loop: SteppingLoop
+    let loop: MemoryLoop
     let streams: (client: MemoryStream, server: MemoryStream)
     let client: Result<any SecureChannel, StreamError>
     let server: Result<any SecureChannel, StreamError>
@@ -50,12 +57,12 @@ struct Handshake {
         with serverSecurity: TLSChannelSecurity, capacity: Int = 65_536,
         prepare: (MemoryStream, MemoryStream) -> Void = { _, _ in }
     ) {
-        let loop = SteppingLoop()
-        let streams = MemoryStream.pair(on: loop, capacity: capacity)
+        let loop = MemoryLoop()
+        let streams = MemoryStream.pair(loop, capacity: capacity)
         prepare(streams.client, streams.server)
         let client = Box<Result<any SecureChannel, StreamError>?>(nil)
         let server = Box<Result<any SecureChannel, StreamError>?>(nil)
-        _ = loop.run {
+        try? loop.run {
             let accepting = loop.spawn {
                 server.value = await Self.secure(streams.server, as: .server, serverSecurity)
             }

@@ -1,5 +1,6 @@
 import Cryptography
 import IORuntime
+import MemoryIO
 import Primitives
 import Testing
 
@@ -163,17 +164,17 @@ import Testing
 
     @Test(arguments: ["GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "\u{0}\u{0}\u{0}\u{1}hello"])
     func `a client that speaks plain text is refused`(text: String) throws {
-        let loop = SteppingLoop()
-        let streams = MemoryStream.pair(on: loop, capacity: 65_536)
+        let loop = MemoryLoop()
+        let streams = MemoryStream.pair(loop, capacity: 65_536)
         let security = try self.ours.peers(1)
         let result = Box<Result<any SecureChannel, StreamError>?>(nil)
-        let isDone = loop.run {
+        try loop.run {
             do throws(StreamError) {
                 try await streams.client.write(Array(text.utf8), by: loop.now + .seconds(1))
             } catch { Issue.record(error) }
             result.value = await Handshake.secure(streams.server, as: .server, security)
         }
-        guard isDone, case .failure(.insecure(let reason)) = result.value else {
+        guard case .failure(.insecure(let reason)) = result.value else {
             Issue.record("\(String(describing: result.value))")
             return
         }
@@ -182,11 +183,11 @@ import Testing
     }
 
     @Test func `a silent client times out`() throws {
-        let loop = SteppingLoop()
-        let streams = MemoryStream.pair(on: loop, capacity: 65_536)
+        let loop = MemoryLoop()
+        let streams = MemoryStream.pair(loop, capacity: 65_536)
         let security = try self.ours.peers(1)
         let result = Box<Result<any SecureChannel, StreamError>?>(nil)
-        _ = loop.run {
+        try loop.run {
             result.value = await Handshake.secure(streams.server, as: .server, security)
         }
         guard case .failure(.deadlineExceeded) = result.value else {

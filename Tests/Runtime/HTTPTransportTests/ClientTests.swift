@@ -1,6 +1,7 @@
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import MemoryIO
 import Primitives
 import Synchronization
 import Testing

@@ -2,6 +2,7 @@ import CNghttp2
 import Cryptography
 import HTTPTransport
 import IORuntime
+import MemoryIO
 import Primitives
 
 /// An HTTP/2 frame (RFC 9113 §4.1).

@@ -1,4 +1,5 @@
 import IORuntime
+import MemoryIO
 import Primitives
 
 /// Connections in memory on one `MemoryLoop`; no files.

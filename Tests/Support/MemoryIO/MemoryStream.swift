@@ -2,15 +2,27 @@ import IORuntime
 import Primitives
 
 /// One direction of a connection in memory.
-private final class Pipe {
-    var bytes: [UInt8] = []
+package final class MemoryPipe {
+    package var bytes: [UInt8] = []
     var isEnded = false
-    let capacity: Int
+    package let capacity: Int
+    /// The total number of bytes written.
+    package fileprivate(set) var count = 0
+    /// The stream offset of a byte to corrupt.
+    package var flip: (position: Int, bits: UInt8)?
     var readerWakes: (() -> Void)?
     var writerWakes: (() -> Void)?
     init(capacity: Int) { self.capacity = capacity }
 
-    func changed() {
+    fileprivate func append(_ piece: Slice<UnsafeRawBufferPointer>) {
+        self.bytes += piece
+        self.count += piece.count
+        if let flip = self.flip, (self.count - piece.count..<self.count).contains(flip.position) {
+            self.bytes[self.bytes.count - self.count + flip.position] ^= flip.bits
+        }
+    }
+
+    fileprivate func changed() {
         let wakes = [self.readerWakes, self.writerWakes]
         self.readerWakes = nil
         self.writerWakes = nil
@@ -21,32 +33,34 @@ private final class Pipe {
 /// One end of a connection in memory: bounded, ordered, and as fast as its reader.
 ///
 /// `@unchecked Sendable` because both ends live on one loop, on one thread.
-final class MemoryStream: ByteStream, @unchecked Sendable {
-    private let incoming: Pipe
-    private let outgoing: Pipe
+package final class MemoryStream: ByteStream, @unchecked Sendable {
+    private let incoming: MemoryPipe
+    package let outgoing: MemoryPipe
     private let memoryLoop: MemoryLoop
-    private var isClosed = false
+    package private(set) var isClosed = false
     private weak var peer: MemoryStream?
 
     /// The maximum number of bytes per read.
-    var readLimit = Int.max
+    package var readLimit = Int.max
     /// The sizes of the writes so far.
-    private(set) var writes: [Int] = []
+    package private(set) var writes: [Int] = []
     /// Whether the peer has closed the connection.
     private var isReset = false
 
-    var remoteAddress = SocketAddress(host: "memory", port: 1)
-    var loop: any EventLoop { self.memoryLoop }
+    package var remoteAddress = SocketAddress(host: "memory", port: 1)
+    package var loop: any EventLoop { self.memoryLoop }
 
-    private init(_ loop: MemoryLoop, incoming: Pipe, outgoing: Pipe) {
+    private init(_ loop: MemoryLoop, incoming: MemoryPipe, outgoing: MemoryPipe) {
         self.memoryLoop = loop
         self.incoming = incoming
         self.outgoing = outgoing
     }
 
-    static func pair(_ loop: MemoryLoop, capacity: Int = 65_536) -> (MemoryStream, MemoryStream) {
-        let there = Pipe(capacity: capacity)
-        let back = Pipe(capacity: capacity)
+    package static func pair(_ loop: MemoryLoop, capacity: Int = 65_536) -> (
+        client: MemoryStream, server: MemoryStream
+    ) {
+        let there = MemoryPipe(capacity: capacity)
+        let back = MemoryPipe(capacity: capacity)
         let a = MemoryStream(loop, incoming: back, outgoing: there)
         let b = MemoryStream(loop, incoming: there, outgoing: back)
         a.peer = b
@@ -54,7 +68,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         return (a, b)
     }
 
-    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
+    package func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         if self.isClosed { throw .closed }
         let count = min(buffer.count, self.incoming.bytes.count, self.readLimit)
         guard count > 0 else {
@@ -67,7 +81,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         return count
     }
 
-    func readable(by deadline: Instant) async throws(StreamError) {
+    package func readable(by deadline: Instant) async throws(StreamError) {
         let pipe = self.incoming
         try await self.wait(by: deadline) { wake in
             if !pipe.bytes.isEmpty || pipe.isEnded || self.isReset { return false }
@@ -76,14 +90,14 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         }
     }
 
-    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
+    package func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
         if self.isClosed { throw .closed }
         if self.isReset || self.peer?.isClosed ?? true { throw .reset }
         var freeBytes = self.outgoing.capacity - self.outgoing.bytes.count
         var taken = 0
         for buffer in buffers {
             let count = min(freeBytes, buffer.count)
-            self.outgoing.bytes.append(contentsOf: buffer.prefix(count))
+            self.outgoing.append(buffer.prefix(count))
             freeBytes -= count
             taken += count
         }
@@ -94,7 +108,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         return taken
     }
 
-    func writable(by deadline: Instant) async throws(StreamError) {
+    package func writable(by deadline: Instant) async throws(StreamError) {
         let pipe = self.outgoing
         try await self.wait(by: deadline) { wake in
             if pipe.bytes.count < pipe.capacity || self.isReset || self.peer?.isClosed ?? true {
@@ -130,14 +144,14 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         if !inTime { throw .deadlineExceeded }
     }
 
-    func finishWriting() {
+    package func finishWriting() {
         self.outgoing.isEnded = true
         self.outgoing.changed()
     }
 
     /// As in TCP, closing with unread bytes resets the peer. Otherwise it sees the end of the
     /// stream.
-    func close() {
+    package func close() {
         guard !self.isClosed else { return }
         self.isClosed = true
         if !self.incoming.bytes.isEmpty { self.peer?.isReset = true }
@@ -147,7 +161,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
     }
 
     /// Resets the connection, so that the peer's next call fails.
-    func reset() {
+    package func reset() {
         self.peer?.isReset = true
         self.outgoing.bytes = []
         self.close()

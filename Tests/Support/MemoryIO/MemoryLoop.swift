@@ -1,3 +1,5 @@
+// MemoryIO has an event loop and connections in memory, for tests of transports.
+
 import IORuntime
 import Primitives
 import Synchronization
@@ -7,28 +9,32 @@ import Testing
 /// clock jumps to the next timer. The order of everything is fixed.
 ///
 /// `@unchecked Sendable` because only the driving thread touches it.
-final class MemoryLoop: EventLoop, @unchecked Sendable {
+package final class MemoryLoop: EventLoop, @unchecked Sendable {
+    package static let start = Instant(nanoseconds: 1_000_000_000)
+
     private var jobs: [UnownedJob] = []
     private var timers: [(due: Instant, number: Int, fire: () -> Void)] = []
     private var nextTimer = 0
-    private(set) var now = Instant(nanoseconds: 1_000_000_000)
+    package private(set) var now = MemoryLoop.start
 
-    func enqueue(_ job: consuming ExecutorJob) { self.jobs.append(UnownedJob(job)) }
+    package init() {}
 
-    func asUnownedSerialExecutor() -> UnownedSerialExecutor {
+    package func enqueue(_ job: consuming ExecutorJob) { self.jobs.append(UnownedJob(job)) }
+
+    package func asUnownedSerialExecutor() -> UnownedSerialExecutor {
         UnownedSerialExecutor(ordinary: self)
     }
 
     /// Calls `fire` at `due`, unless it is cancelled.
-    func after(_ due: Instant, _ fire: @escaping () -> Void) -> Int {
+    package func after(_ due: Instant, _ fire: @escaping () -> Void) -> Int {
         self.nextTimer += 1
         self.timers.append((due, self.nextTimer, fire))
         return self.nextTimer
     }
 
-    func cancel(_ number: Int) { self.timers.removeAll { $0.number == number } }
+    package func cancel(_ number: Int) { self.timers.removeAll { $0.number == number } }
 
-    func sleep(for span: Duration) async throws {
+    package func sleep(for span: Duration) async throws {
         let nap = Nap()
         await withTaskCancellationHandler {
             await withUnsafeContinuation { continuation in
@@ -60,7 +66,7 @@ final class MemoryLoop: EventLoop, @unchecked Sendable {
     }
 
     /// Runs `body` and all that it starts, until it has ended.
-    func run(_ body: @escaping @Sendable () async throws -> Void) throws {
+    package func run(_ body: @escaping @Sendable () async throws -> Void) throws {
         let outcome = Mutex<Result<Void, any Error>?>(nil)
         self.spawn {
             do {
