@@ -311,12 +311,12 @@ let all: [Target] = [
         "Sources/Testing/holdfast-simulate",
         "IORuntime Primitives RaftSimulation Settings SimulatedRuntime Simulation Workloads"),
 
-    module("Tests/Support/CatalogNames", "Catalog OrderedStorage Placement Primitives"),
+    module("Tests/Support/CatalogSupport", "Catalog OrderedStorage Primitives"),
     module(
         "Tests/Support/SimulatedAPI",
         """
-        APITesting Catalog CatalogNames ClusterClient Cryptography DriveAccess Formats HTTPSyntax
-        IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedRuntime Simulation Wire
+        APITesting Catalog ClusterClient Cryptography DriveAccess Formats HTTPSyntax IORuntime
+        MetaNode Node ObjectAccess Primitives Signing SimulatedRuntime Simulation Wire
         """),
     module("Tests/Support/MemoryIO", "IORuntime Primitives"),
     module("Tests/Support/StoreContract", "OrderedStorage Primitives"),
@@ -330,8 +330,8 @@ let all: [Target] = [
     tests(
         "Tests/Core/CatalogTests",
         """
-        Catalog CatalogNames ClusterClient OrderedStorage PeerTransport Placement Primitives Signing
-        TestSupport Wire
+        Catalog CatalogSupport ClusterClient OrderedStorage PeerTransport Placement Primitives
+        Signing TestSupport Wire
         """, data: ["Recordings"]),
     tests("Tests/Core/ChunkProtocolTests", "ChunkProtocol Placement Primitives Wire"),
     tests(
@@ -366,13 +366,13 @@ let all: [Target] = [
     tests(
         "Tests/Cluster/ClusterClientTests",
         """
-        CachePolicy Catalog CatalogNames ChunkProtocol ClusterClient IORuntime OrderedStorage
+        CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient IORuntime OrderedStorage
         PeerTransport Placement Primitives Signing SimulatedRuntime Telemetry TestSupport Wire
         """),
     tests(
         "Tests/Cluster/MetaNodeTests",
         """
-        Catalog CatalogNames ClusterClient Consensus Cryptography Health IORuntime MetaNode
+        Catalog CatalogSupport ClusterClient Consensus Cryptography Health IORuntime MetaNode
         OrderedStorage PeerTransport Placement Primitives SimulatedRuntime Telemetry TestSupport
         Wire
         """),
@@ -394,10 +394,10 @@ let all: [Target] = [
     tests(
         "Tests/Edge/FilesAPITests",
         """
-        Backup CacheNode Catalog CatalogNames ClusterClient Compression Cryptography Delta
-        DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport Health
-        IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
-        Simulation Telemetry TestSupport Wire
+        Backup CacheNode Catalog ClusterClient Compression Cryptography Delta DriveAccess EdgeNode
+        FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport Health IORuntime MetaNode Node
+        ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation Telemetry
+        TestSupport Wire
         """),
     tests(
         "Tests/Edge/GatewayTests",
@@ -411,7 +411,7 @@ let all: [Target] = [
     tests(
         "Tests/Edge/ObjectAccessTests",
         """
-        CachePolicy Catalog CatalogNames ChunkProtocol ClusterClient Compression Cryptography
+        CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient Compression Cryptography
         IORuntime ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedRuntime
         Telemetry Wire
         """),
@@ -464,9 +464,9 @@ let all: [Target] = [
     tests(
         "Tests/Programs/NodeTests",
         """
-        Catalog CatalogNames ClusterClient Cryptography EdgeNode Gateway HTTPTransport IORuntime
-        MetaNode Node ObjectAccess Placement Primitives Settings Signing SimulatedRuntime Simulation
-        StoreNode Telemetry TestSupport
+        Catalog ClusterClient Cryptography EdgeNode Gateway HTTPTransport IORuntime MetaNode Node
+        ObjectAccess Placement Primitives Settings Signing SimulatedRuntime Simulation StoreNode
+        Telemetry TestSupport
         """),
     tests(
         "Tests/Testing/SimulatedRuntimeTests",
@@ -474,10 +474,10 @@ let all: [Target] = [
     tests(
         "Tests/Testing/SimulationTests",
         """
-        CacheNode Catalog CatalogNames ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
-        DriveAccess FileClient Formats HTTPSyntax Health IORuntime Linearizability MetaNode Node
-        ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI SimulatedRuntime
-        Simulation StoreNode Telemetry TestSupport Wire
+        CacheNode Catalog CatalogSupport ChunkProtocol ChunkStore ClusterClient Consensus
+        Cryptography DriveAccess FileClient Formats HTTPSyntax Health IORuntime Linearizability
+        MetaNode Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
+        SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
         """),
     tests(
         "Tests/Testing/WorkloadsTests",

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import IORuntime
 import PeerTransport
@@ -15,11 +14,11 @@ import Wire
     private static let data = GroupID(1)
     private static let lost = CallError.connectionLost(mayHaveRun: true)
 
-    private func isCreate(_ operation: CatalogOperation) -> Bool {
+    private func isCreate(_ operation: AnyCommand) -> Bool {
         operation.command is CreateBucket
     }
 
-    private func isOpening(_ operation: CatalogOperation) -> Bool {
+    private func isOpening(_ operation: AnyCommand) -> Bool {
         operation.command is OpenSession
     }
 
@@ -83,7 +82,7 @@ import Wire
         try world.start()
         world.cluster.state.withLock { $0.leaders[Self.data] = NodeID(3) }
         let (result, took) = try world.createBucket()
-        #expect(result == .success(.bucketCreated))
+        #expect(result == .success(bucketCreated))
         #expect(world.cluster.calls.map(\.node) == [NodeID(1), NodeID(3), NodeID(3)])
         #expect(took < .milliseconds(5), "without a pause")
     }
@@ -105,16 +104,16 @@ import Wire
     {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.state.withLock { $0.calls = [] }
         world.cluster.bend(
             Self.data, [.failsAfterRunning(Self.lost), .fails(.unreachable(NodeID(2)))])
-        #expect(try world.createBucket().value == .success(.bucketCreated))
+        #expect(try world.createBucket().value == .success(bucketCreated))
         let attempts = world.cluster.attempts(self.isCreate)
         // Two failed attempts, one redirect and the successful one.
         #expect(attempts.count == 4)
         #expect(Set(attempts.map(\.command?.identity?.sequence)).count == 1)
-        #expect(try world.createBucket("later").value == .success(.bucketCreated))
+        #expect(try world.createBucket("later").value == .success(bucketCreated))
         let sequences = world.cluster.attempts(self.isCreate).compactMap {
             $0.command?.identity?.sequence
         }
@@ -124,7 +123,7 @@ import Wire
     @Test func `a command that two leaders were lost with is not sent a third time`() throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.state.withLock { $0.calls = [] }
         world.cluster.bend(Self.data, [.fails(Self.lost), .fails(Self.lost)])
         #expect(
@@ -140,7 +139,7 @@ import Wire
     {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.state.withLock { $0.unreachableByPing = [NodeID(1), NodeID(3)] }
         let hint = FakeCluster.Fate.answers(.notLeader(hint: next))
         let unknown = CallError.refused(code: MetaCallRefusal.outcomeUnknown, message: "lost")
@@ -151,14 +150,14 @@ import Wire
         let givenUp = ClusterError.outcomeUnknown(
             "two leaders were lost while they held the command")
         let result = try world.createBucket().value
-        #expect(result == (next == NodeID(1) ? .success(.bucketCreated) : .failure(givenUp)))
+        #expect(result == (next == NodeID(1) ? .success(bucketCreated) : .failure(givenUp)))
         #expect(world.client.counters.forwarded.value > 0)
     }
 
     @Test func `commands that a lost leader held are resent one at a time`() throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.state.withLock { $0.calls = [] }
         world.cluster.bend(Self.data, [.fails(Self.lost), .fails(Self.lost), .isSilent])
         let creations = try ["photos", "later"].map(PlayedWorld.create)
@@ -168,7 +167,7 @@ import Wire
             async let second = client.tried(creations[1], deadline: deadline)
             return await [first, second]
         }.value
-        #expect(results == [.success(.bucketCreated), .success(.bucketCreated)])
+        #expect(results == [.success(bucketCreated), .success(bucketCreated)])
         let resent = world.cluster.attempts(self.isCreate).dropFirst(2).map(\.command?.identity)
         #expect(zip(resent, resent.dropFirst()).count { $0 != $1 } == 1)
         #expect(resent.first == resent.dropFirst().first, "the other waits for the slow one")
@@ -177,7 +176,7 @@ import Wire
     @Test func `resending many commands adds no pause for each`() throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.bend(Self.data, Array(repeating: .fails(Self.lost), count: 200))
         let creations = try (0..<200).map { _ in try PlayedWorld.create("photos") }
         let deadline = world.environment.now + .seconds(10)
@@ -204,7 +203,7 @@ import Wire
     func `a command that certainly did not run throws unavailable`(error: CallError) throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.bend(Self.data, Array(repeating: .fails(error), count: 1_000))
         let (result, took) = try world.createBucket(within: .seconds(3))
         #expect(result == .failure(.unavailable("no answer before the deadline")))
@@ -222,7 +221,7 @@ import Wire
     ) throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         let certain = FakeCluster.Fate.fails(.unreachable(NodeID(1)))
         world.cluster.bend(
             Self.data, [certain, .fails(error)] + Array(repeating: certain, count: 1_000))
@@ -239,7 +238,7 @@ import Wire
         ] {
             let world = try PlayedWorld()
             try world.start()
-            #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+            #expect(try world.createBucket("warm").value == .success(bucketCreated))
             world.cluster.bend(Self.data, [.answersBytes(bytes)])
             guard case .failure(.outcomeUnknown) = try world.createBucket().value else {
                 Issue.record("\(bytes) says nothing of the command")
@@ -251,7 +250,7 @@ import Wire
     @Test func `a refused command is known not to have run`() throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         let refusals: [GroupRefusal] = [
             .overloaded, .noSuchGroup, .timedOut, .notLeader(hint: nil),
             .notLeader(hint: NodeID(77)),
@@ -270,10 +269,10 @@ import Wire
     @Test func `a silent node costs one attempt, and the caller's deadline holds`() throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.bend(Self.data, [.isSilent])
         let (result, took) = try world.createBucket(within: .seconds(5))
-        #expect(result == .success(.bucketCreated))
+        #expect(result == .success(bucketCreated))
         let attempt = ClusterClientSettings(metaNodes: []).attemptTimeout
         #expect(took >= attempt && took < attempt * 2)
         world.cluster.bend(Self.data, Array(repeating: .isSilent, count: 10))
@@ -293,7 +292,7 @@ import Wire
     @Test func `a cancelled command ends at once`() throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.bend(Self.data, [.isSilent])
         let outcome = Mutex<Result<CommandResult, ClusterError>?>(nil)
         let operation = try PlayedWorld.create("photos")
@@ -326,7 +325,7 @@ import Wire
                 return await group.reduce(into: []) { $0.append($1) }
             }
         }.value
-        #expect(results == Array(repeating: .success(.bucketCreated), count: 20))
+        #expect(results == Array(repeating: .success(bucketCreated), count: 20))
         #expect(world.cluster.attempts(self.isOpening).count == 1)
         let sequences = world.cluster.attempts(self.isCreate).compactMap {
             $0.command?.identity?.sequence
@@ -343,15 +342,15 @@ import Wire
                 == .failure(.unavailable("two leaders were lost while they held the command")),
             "the command itself never left, though the opening may have run")
         world.cluster.bend(Self.data, [])
-        #expect(try world.createBucket().value == .success(.bucketCreated))
+        #expect(try world.createBucket().value == .success(bucketCreated))
     }
 
     @Test func `a lost session is reopened if no attempt is in doubt`() throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.pass(.seconds(4_000))
-        #expect(try world.createBucket().value == .success(.bucketCreated))
+        #expect(try world.createBucket().value == .success(bucketCreated))
         #expect(world.cluster.attempts(self.isOpening).count == 2)
         let sequences = world.cluster.attempts(self.isCreate).compactMap {
             $0.command?.identity?.sequence
@@ -364,14 +363,14 @@ import Wire
     {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.pass(.seconds(4_000))
         world.cluster.bend(Self.data, [.fails(Self.lost)])
         guard case .failure(.outcomeUnknown) = try world.createBucket().value else {
             Issue.record("expected an unknown outcome")
             return
         }
-        #expect(try world.createBucket("next").value == .success(.bucketCreated))
+        #expect(try world.createBucket("next").value == .success(bucketCreated))
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>)
@@ -398,7 +397,7 @@ import Wire
         // duplicate.
         for result in results {
             switch result {
-            case .success(.bucketCreated), .failure(.outcomeUnknown): break
+            case .success(bucketCreated), .failure(.outcomeUnknown): break
             default: Issue.record("\(result)")
             }
         }
@@ -415,9 +414,9 @@ import Wire
     @Test func `a slot that moved is found with a fresh table`() throws {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         world.cluster.moveSlots()
-        #expect(try world.createBucket().value == .success(.bucketCreated))
+        #expect(try world.createBucket().value == .success(bucketCreated))
         #expect(world.client.group(owning: Slot(rawValue: 0)) == GroupID(2))
         #expect(world.client.counters.staleSlots.value == 1)
     }

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import IORuntime
 import PeerTransport
@@ -15,7 +14,7 @@ import Testing
     private static func warmWorld() throws -> PlayedWorld {
         let world = try PlayedWorld()
         try world.start()
-        #expect(try world.createBucket("warm").value == .success(.bucketCreated))
+        #expect(try world.createBucket("warm").value == .success(bucketCreated))
         return world
     }
 
@@ -29,7 +28,7 @@ import Testing
         world.cluster.state.withLock { $0.deadlines = [] }
         world.cluster.bend(Self.group, [.answers(.timedOut), .answers(.timedOut)])
 
-        #expect(try world.createBucket().value == .success(.bucketCreated))
+        #expect(try world.createBucket().value == .success(bucketCreated))
         let quarters = world.cluster.state.withLock { $0.deadlines }.map { deadline in
             deadline.map { Int((($0 - time) / .milliseconds(250)).rounded()) }
         }

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import ClusterClient
 import IORuntime
 import OrderedStorage
@@ -94,15 +94,15 @@ final class FakeCluster: Peers {
             layout: try LayoutBuilder.build(
                 version: LayoutVersion(1), nodes: descriptors, partitionBits: 4),
             groupTable: Self.table(version: 1, owner: GroupID(1)))
-        self.apply(.bootstrap(bootstrap), in: .system)
+        self.apply(AnyCommand(bootstrap), in: .system)
         for slots in Self.slots {
-            self.apply(.adoptSlots(AdoptSlots(slots: slots, epoch: Epoch(1))), in: GroupID(1))
+            self.apply(AnyCommand(AdoptSlots(slots: slots, epoch: Epoch(1))), in: GroupID(1))
         }
     }
 
     func releaseSlots() {
         for slots in Self.slots {
-            self.apply(.releaseSlots(ReleaseSlots(slots: slots, epoch: Epoch(2))), in: GroupID(1))
+            self.apply(AnyCommand(ReleaseSlots(slots: slots, epoch: Epoch(2))), in: GroupID(1))
         }
     }
 
@@ -110,21 +110,20 @@ final class FakeCluster: Peers {
     func moveSlots() {
         self.releaseSlots()
         for slots in Self.slots {
+            self.apply(AnyCommand(ClearImport(slots: slots, epoch: Epoch(2))), in: GroupID(2))
             self.apply(
-                .clearImport(ClearImport(slots: slots, epoch: Epoch(2))), in: GroupID(2))
-            self.apply(
-                .adoptSlots(AdoptSlots(slots: slots, epoch: Epoch(2), versionFloor: 1_000)),
+                AnyCommand(AdoptSlots(slots: slots, epoch: Epoch(2), versionFloor: 1_000)),
                 in: GroupID(2))
         }
         self.apply(
-            .setGroupTable(
+            AnyCommand(
                 SetGroupTable(
                     expected: 1, table: Self.table(version: 2, owner: GroupID(2)))),
             in: .system)
     }
 
     @discardableResult
-    func apply(_ operation: CatalogOperation, in group: GroupID) -> [CommandResult] {
+    func apply(_ operation: AnyCommand, in group: GroupID) -> [CommandResult] {
         let command = CatalogCommand(operation: operation)
         return self.apply([command.encoded], in: group).results
     }
@@ -153,7 +152,7 @@ final class FakeCluster: Peers {
     var calls: [Call] { self.state.withLock { $0.calls } }
 
     /// Returns the calls that carried this operation.
-    func attempts(_ isWanted: (CatalogOperation) -> Bool) -> [Call] {
+    func attempts(_ isWanted: (AnyCommand) -> Bool) -> [Call] {
         self.calls.filter { $0.command.map { isWanted($0.operation) } ?? false }
     }
 
@@ -260,7 +259,8 @@ final class FakeCluster: Peers {
                 }
                 let wanted = try BucketKeyRequest(decoding: request.head)
                 let key = [UInt8](repeating: 9, count: 32)
-                let found = try CatalogView(store.snapshot()).answer(.bucket(wanted.bucket))
+                let found = try CatalogView(store.snapshot()).answer(
+                    AnyQuery(BucketQuery(wanted.bucket)))
                 let answer: BucketKeyRequest.Response =
                     if case .slotNotOwned = found {
                         .refused(.slotNotOwned)
@@ -345,8 +345,8 @@ final class PlayedWorld {
         }
     }
 
-    static func create(_ name: String) throws -> CatalogOperation {
-        .createBucket(
+    static func create(_ name: String) throws -> AnyCommand {
+        AnyCommand(
             CreateBucket(
                 name: try #require(BucketName(name)), owner: try #require(OwnerID("root")),
                 wrappedKey: [1, 2]))
@@ -355,10 +355,13 @@ final class PlayedWorld {
 
 extension ClusterClient {
     func tried(
-        _ operation: CatalogOperation, deadline: Instant
+        _ operation: AnyCommand, deadline: Instant
     ) async -> Result<CommandResult, ClusterError> {
         do throws(ClusterError) {
             return .success(try await self.submit(operation, deadline: deadline))
         } catch { return .failure(error) }
     }
 }
+
+/// The result of the command that most of these tests submit.
+let bucketCreated = CommandResult(CreateBucket.Outcome.bucketCreated)

@@ -1,6 +1,5 @@
 import CachePolicy
 import Catalog
-import CatalogNames
 import ClusterClient
 import PeerTransport
 import Primitives
@@ -50,14 +49,18 @@ import Wire
         Sample(
             "applied",
             LeaderResponse.answer(
-                AppliedCommands(at: LogIndex(9), results: [.bucketCreated, .noSuchKey]))),
+                AppliedCommands(
+                    at: LogIndex(9),
+                    results: [bucketCreated, CommandResult(CopyObject.Outcome.noSuchKey)]))),
         Sample("propose refused", ProposeResponse.refused(.notLeader(hint: NodeID(3)))),
         Sample("no hint", GroupRefusal.notLeader(hint: nil)),
         Sample("overloaded", GroupRefusal.overloaded),
         Sample("no such group", GroupRefusal.noSuchGroup),
         Sample("too late", GroupRefusal.timedOut),
         Sample("slot elsewhere", GroupRefusal.slotNotOwned),
-        Sample("query", QueryRequest(group: GroupID(1), freshness: .local, query: .groupTable)),
+        Sample(
+            "query",
+            QueryRequest(group: GroupID(1), freshness: .local, query: AnyQuery(GroupTableQuery()))),
         Sample("answer", LeaderResponse.answer(QueryAnswer(.absent, applied: LogIndex(4)))),
         Sample("follow", FollowRequest(group: GroupID(1), after: LogIndex(4))),
         Sample("invalidations", FollowResponse.invalidations(.reset(LogIndex(4)))),

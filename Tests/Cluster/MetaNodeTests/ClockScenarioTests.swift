@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import IORuntime
@@ -55,13 +54,14 @@ struct ClockScenarioTests {
         let result = try await world.ask(machine) { process -> CommandResult? in
             do throws(ClusterError) {
                 return try await process.client.submit(
-                    .createBucket(create), deadline: process.environment.now + .seconds(15))
+                    AnyCommand(create), deadline: process.environment.now + .seconds(15))
             } catch {
                 Issue.record(error)
                 return nil
             }
         }
-        #expect(result == .bucketCreated, "through \(machine.name)")
+        #expect(
+            result == CommandResult(CreateBucket.Outcome.bucketCreated), "through \(machine.name)")
         let time = try await Self.logTime(GroupID(1), in: world)
         let now = right.environment.wallClock
         #expect(time <= now + .milliseconds(520), "the log is \(time - now) ahead")

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import Health
@@ -29,7 +28,7 @@ struct DivergenceScenarioTests {
         return try await world.ask(machine) { process -> CommandResult? in
             do throws(ClusterError) {
                 return try await process.client.submit(
-                    .createBucket(create), deadline: process.environment.now + .seconds(15))
+                    AnyCommand(create), deadline: process.environment.now + .seconds(15))
             } catch {
                 Issue.record(error)
                 return nil
@@ -74,7 +73,8 @@ struct DivergenceScenarioTests {
         let world = try MetaWorld(seed: 31, nodes: 5)
         try world.run {
             #expect(
-                try await Self.create(1, in: world, through: world.machines[0]) == .bucketCreated)
+                try await Self.create(1, in: world, through: world.machines[0])
+                    == CommandResult(CreateBucket.Outcome.bucketCreated))
             var leader: SimulatedNode?
             for machine in world.machines where try await Self.leads(machine, in: world) {
                 leader = machine
@@ -102,12 +102,14 @@ struct DivergenceScenarioTests {
             try await world.waitAsync("another leads") {
                 try await !Self.leads(wrong, in: world)
             }
-            #expect(try await Self.create(2, in: world, through: wrong) == .bucketCreated)
+            #expect(
+                try await Self.create(2, in: world, through: wrong)
+                    == CommandResult(CreateBucket.Outcome.bucketCreated))
             let name = try Self.name(1)
             let answer = try await world.ask(wrong) { process -> CatalogAnswer? in
                 do throws(ClusterError) {
                     return try await process.client.query(
-                        .bucket(name), freshness: .local,
+                        AnyQuery(BucketQuery(name)), freshness: .local,
                         deadline: process.environment.now + .seconds(15))
                 } catch { return nil }
             }
@@ -154,7 +156,9 @@ struct DivergenceScenarioTests {
         let world = try MetaWorld()
         try world.run {
             let machine = world.machines[2]
-            #expect(try await Self.create(1, in: world, through: machine) == .bucketCreated)
+            #expect(
+                try await Self.create(1, in: world, through: machine)
+                    == CommandResult(CreateBucket.Outcome.bucketCreated))
             let store = try #require(world.process(machine)?.meta.states[Self.group]?.store)
             let row = try await machine.environment.blocking(.metadata) {
                 var batch = WriteBatch()

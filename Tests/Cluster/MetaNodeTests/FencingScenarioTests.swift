@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import Health
@@ -28,10 +27,10 @@ struct FencingScenarioTests {
             let result = try await world.ask(machine) { process -> CommandResult? in
                 do throws(ClusterError) {
                     return try await process.client.submit(
-                        .createBucket(create), deadline: process.environment.now + .seconds(15))
+                        AnyCommand(create), deadline: process.environment.now + .seconds(15))
                 } catch { return nil }
             }
-            #expect(result == .bucketCreated)
+            #expect(result == CommandResult(CreateBucket.Outcome.bucketCreated))
         }
     }
 
@@ -93,7 +92,7 @@ struct FencingScenarioTests {
                 }
                 // A row may occasionally miss the cache.
                 let answeredBefore = (0..<20).contains { _ in
-                    meta.answerFromMemory(.bucket(name), in: Self.group) != nil
+                    meta.answerFromMemory(AnyQuery(BucketQuery(name)), in: Self.group) != nil
                 }
                 var followedBefore = false
                 if case .invalidations = await follow() { followedBefore = true }
@@ -106,7 +105,7 @@ struct FencingScenarioTests {
                 return [
                     answeredBefore, followedBefore, meta.counters.fences.value == 1,
                     followed == .refused(.notLeader(hint: nil)),
-                    meta.answerFromMemory(.bucket(name), in: Self.group) == nil,
+                    meta.answerFromMemory(AnyQuery(BucketQuery(name)), in: Self.group) == nil,
                 ]
             }
             #expect(heard == [Bool](repeating: true, count: 5))

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import IORuntime
@@ -38,7 +37,7 @@ struct GroupScenarioTests {
             do throws(ClusterError) {
                 return .success(
                     try await process.client.submit(
-                        .createBucket(create), deadline: process.environment.now + span))
+                        AnyCommand(create), deadline: process.environment.now + span))
             } catch { return .failure(error) }
         }
     }
@@ -47,7 +46,9 @@ struct GroupScenarioTests {
         _ name: BucketName, in world: MetaWorld, through machine: SimulatedNode
     ) async throws {
         let result = try await Self.create(name, in: world, through: machine)
-        #expect(result == .success(.bucketCreated), "\(name) through \(machine.name)")
+        #expect(
+            result == .success(CommandResult(CreateBucket.Outcome.bucketCreated)),
+            "\(name) through \(machine.name)")
     }
 
     private static func has(
@@ -56,7 +57,7 @@ struct GroupScenarioTests {
         let answer = try await world.ask(machine) { process -> CatalogAnswer? in
             do throws(ClusterError) {
                 return try await process.client.query(
-                    .bucket(name), deadline: process.environment.now + .seconds(15))
+                    AnyQuery(BucketQuery(name)), deadline: process.environment.now + .seconds(15))
             } catch {
                 Issue.record(error)
                 return nil
@@ -117,7 +118,7 @@ struct GroupScenarioTests {
                 let answer = try await world.ask(asker) { process -> CatalogAnswer? in
                     do throws(ClusterError) {
                         return try await process.client.query(
-                            .bucket(name), freshness: .leaderLocal,
+                            AnyQuery(BucketQuery(name)), freshness: .leaderLocal,
                             deadline: process.environment.now + .seconds(15))
                     } catch { return nil }
                 }
@@ -252,9 +253,9 @@ struct GroupScenarioTests {
                         group.addTask {
                             do throws(ClusterError) {
                                 return try await process.client.submit(
-                                    .createBucket(create),
+                                    AnyCommand(create),
                                     deadline: process.environment.now + .seconds(15))
-                                    == .bucketCreated
+                                    == CommandResult(CreateBucket.Outcome.bucketCreated)
                             } catch { return false }
                         }
                     }

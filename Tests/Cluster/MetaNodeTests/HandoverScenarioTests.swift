@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import IORuntime
@@ -47,10 +46,10 @@ struct HandoverScenarioTests {
             let result = try await world.ask(machine) { process -> CommandResult? in
                 do throws(ClusterError) {
                     return try await process.client.submit(
-                        .createBucket(create), deadline: process.environment.now + .seconds(15))
+                        AnyCommand(create), deadline: process.environment.now + .seconds(15))
                 } catch { return nil }
             }
-            #expect(result == .bucketCreated)
+            #expect(result == CommandResult(CreateBucket.Outcome.bucketCreated))
         }
     }
 

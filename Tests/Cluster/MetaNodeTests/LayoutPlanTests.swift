@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import MetaNode
 import Placement
 import Primitives

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import MetaNode
@@ -144,7 +143,7 @@ struct MembershipRightsTests {
             let result = try await world.ask(world.machines[0]) { process -> CommandResult? in
                 do throws(ClusterError) {
                     return try await process.client.propose(
-                        .registerNode(record), in: .system,
+                        AnyCommand(RegisterNode(record)), in: .system,
                         deadline: process.environment.now + .seconds(5))
                 } catch { return nil }
             }
@@ -152,7 +151,7 @@ struct MembershipRightsTests {
             let records = try await world.ask(world.machines[0]) { process -> [NodeRecord]? in
                 do throws(ClusterError) {
                     let answer = try await process.client.query(
-                        .nodes, in: .system, freshness: .linearizable,
+                        AnyQuery(NodesQuery()), in: .system, freshness: .linearizable,
                         deadline: process.environment.now + .seconds(5))
                     guard let nodes = answer.found(by: NodesQuery.self) else { return nil }
                     return nodes
@@ -173,8 +172,9 @@ extension MetaWorld {
         guard let record = self.bootstrap.nodes.first(where: { $0.id == node }) else {
             throw Unknown(node: node)
         }
-        let result = try await self.administer(.registerNode(record.with(state)), from: machine)
-        #expect(result == .nodeRegistered)
+        let result = try await self.administer(
+            AnyCommand(RegisterNode(record.with(state))), from: machine)
+        #expect(result == CommandResult(RegisterNode.Outcome.nodeRegistered))
     }
 
     /// Waits until every group's leader reports exactly one of the given sets of voters.

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import Cryptography
@@ -28,7 +27,7 @@ final class MetaWorld: Sendable {
 
         /// Proposes a command to this node's replica of group 1. Returns whether it was applied.
         @discardableResult
-        func propose(_ operation: CatalogOperation) async -> Bool {
+        func propose(_ operation: AnyCommand) async -> Bool {
             let commands = [CatalogCommand(operation: operation).encoded]
             let reply = await self.meta.propose(
                 ProposeRequest(group: GroupID(1), commands: commands))
@@ -245,7 +244,7 @@ final class MetaWorld: Sendable {
 
     /// Submits a command to group 0 as the operator.
     func administer(
-        _ operation: CatalogOperation, from machine: SimulatedNode
+        _ operation: AnyCommand, from machine: SimulatedNode
     ) async throws -> CommandResult? {
         try await self.ask(machine) { process -> CommandResult? in
             let (environment, node) = (process.environment, CommandProposer.operatorNode)

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import MetaNode
 import OrderedStorage
 import Placement
@@ -19,11 +19,11 @@ struct PlacementPlanTests {
 
         init(chunks: Range<UInt64>) throws {
             try self.apply(
-                .adoptSlots(
+                AnyCommand(
                     AdoptSlots(slots: SlotRange(first: self.slot, last: self.slot), epoch: Epoch(1))
                 ))
             try self.apply(
-                .correctReferences(
+                AnyCommand(
                     CorrectReferences(
                         asOf: self.index,
                         chunks: chunks.map { .init(key: self.key($0), delta: 1, sealedLength: 9) }))
@@ -35,7 +35,7 @@ struct PlacementPlanTests {
         }
 
         @discardableResult
-        func apply(_ operation: CatalogOperation) throws -> CommandResult? {
+        func apply(_ operation: AnyCommand) throws -> CommandResult? {
             self.index = self.index.next
             let applied = try Catalog(group: GroupID(1)).execute(
                 [CatalogCommand(operation: operation)], at: self.index,
@@ -87,7 +87,7 @@ struct PlacementPlanTests {
     private func confirmAll(_ group: Group, _ chunks: Range<UInt64>) throws {
         for node in 1...5 as ClosedRange<UInt32> {
             try group.apply(
-                .confirmCopies(
+                AnyCommand(
                     ConfirmCopies(
                         node: NodeID(node), asOf: group.index, chunks: chunks.map(group.key))))
         }
@@ -123,8 +123,8 @@ struct PlacementPlanTests {
         // An unreachable node's copies don't count, and are not deleted.
         let list = ListDeletions(node: NodeID(5), after: nil, limit: 100, isDiskFull: false)
         #expect(
-            try CatalogView(group.store).answer(.deletions(list))
-                == .deletions(DeletionPage(chunks: Page())))
+            try CatalogView(group.store).answer(AnyQuery(DeletionsQuery(list)))
+                == .found(AnyAnswer(DeletionPage(chunks: Page()), to: DeletionsQuery.self)))
         // A process with the older layout changes nothing.
         #expect(try self.follow(before, in: group) == 0)
         #expect(try group.ledger.count == count)

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import MetaNode
@@ -75,8 +74,9 @@ struct SnapshotLeaseTests {
         machine.crash()
         for name in Self.buckets {
             try await Self.create(name, at: first, world)
-            let registered = try await world.administer(.registerNode(record), from: first)
-            #expect(registered == .nodeRegistered)
+            let registered = try await world.administer(
+                AnyCommand(RegisterNode(record)), from: first)
+            #expect(registered == CommandResult(RegisterNode.Outcome.nodeRegistered))
         }
     }
 
@@ -89,10 +89,10 @@ struct SnapshotLeaseTests {
         let answer = try await world.ask(machine) { process -> CommandResult? in
             do throws(ClusterError) {
                 return try await process.client.submit(
-                    .createBucket(create), deadline: process.environment.now + .seconds(5))
+                    AnyCommand(create), deadline: process.environment.now + .seconds(5))
             } catch { return nil }
         }
-        #expect(answer == .some(.bucketCreated))
+        #expect(answer == .some(CommandResult(CreateBucket.Outcome.bucketCreated)))
     }
 
     /// The names of buckets whose slots the group owns.

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import IORuntime
@@ -211,8 +210,8 @@ struct SnapshotScenario {
         return try await self.world.ask(machine) { process in
             do throws(ClusterError) {
                 return try await process.client.submit(
-                    .createBucket(create), deadline: process.environment.now + .seconds(15))
-                    == .bucketCreated
+                    AnyCommand(create), deadline: process.environment.now + .seconds(15))
+                    == CommandResult(CreateBucket.Outcome.bucketCreated)
             } catch { return false }
         } ?? false
     }
@@ -221,7 +220,7 @@ struct SnapshotScenario {
         try await self.world.ask(machine) { process in
             do throws(ClusterError) {
                 let answer = try await process.client.query(
-                    .bucket(name), deadline: process.environment.now + .seconds(15))
+                    AnyQuery(BucketQuery(name)), deadline: process.environment.now + .seconds(15))
                 return answer.found(by: BucketQuery.self) != nil
             } catch { return false }
         } ?? false

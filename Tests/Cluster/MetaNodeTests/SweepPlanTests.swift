@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import MetaNode
 import OrderedStorage
 import Primitives
@@ -17,10 +17,10 @@ import Wire
     }
 
     /// A group that has applied these operations, an entry each, a second apart.
-    private static func view(_ operations: [CatalogOperation]) throws -> CatalogView {
+    private static func view(_ operations: [AnyCommand]) throws -> CatalogView {
         let catalog = Catalog(group: GroupID(1))
         let store = MemoryStore(families: CatalogFamilies.all)
-        let adopt = CatalogOperation.adoptSlots(
+        let adopt = AnyCommand(
             AdoptSlots(slots: SlotRange(first: Self.slot, last: Self.slot), epoch: Epoch(1)))
         for (place, operation) in ([adopt] + operations).enumerated() {
             let applied = try catalog.execute(
@@ -45,9 +45,9 @@ import Wire
             homes: { _ in Self.homes })
     }
 
-    private static let orphan = CatalogOperation.markChunksForDeletion(
+    private static let orphan = AnyCommand(
         MarkChunksForDeletion(holder: NodeID(4), chunks: [Self.key(1)]))
-    private static let authorize = CatalogOperation.authorizeDeletions(
+    private static let authorize = AnyCommand(
         AuthorizeDeletions(
             grace: .seconds(100), chunks: [.init(key: Self.key(1), homes: Self.homes)]))
 
@@ -67,26 +67,25 @@ import Wire
     }
 
     @Test func `deletions are confirmed on behalf of a removed node`() throws {
-        let soon = CatalogOperation.authorizeDeletions(
+        let soon = AnyCommand(
             AuthorizeDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: Self.homes)]))
         let view = try Self.view([Self.orphan, soon])
         #expect(try self.steps(view, at: .seconds(300)) == [])
         let steps = try self.steps(view, at: .seconds(300), removed: [NodeID(2), NodeID(9)])
         #expect(
             steps.map(\.operation) == [
-                .confirmDeletions(ConfirmDeletions(node: NodeID(2), chunks: [Self.key(1)]))
+                AnyCommand(ConfirmDeletions(node: NodeID(2), chunks: [Self.key(1)]))
             ])
     }
 
     @Test func `tombstones are purged after a day`() throws {
-        let soon = CatalogOperation.authorizeDeletions(
+        let soon = AnyCommand(
             AuthorizeDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: [NodeID(4)])]))
-        let confirm = CatalogOperation.confirmDeletions(
-            ConfirmDeletions(node: NodeID(4), chunks: [Self.key(1)]))
+        let confirm = AnyCommand(ConfirmDeletions(node: NodeID(4), chunks: [Self.key(1)]))
         let view = try Self.view([Self.orphan, soon, confirm])
         #expect(try self.steps(view, at: .seconds(86_402)) == [])
         let steps = try self.steps(view, at: .seconds(86_403))
         #expect(steps.map(\.kind) == [.forget])
-        #expect(steps.map(\.operation) == [.forgetChunks([Self.key(1)])])
+        #expect(steps.map(\.operation) == [AnyCommand(ForgetChunks([Self.key(1)]))])
     }
 }

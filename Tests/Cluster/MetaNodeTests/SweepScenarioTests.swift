@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Consensus
 import MetaNode
@@ -32,7 +31,7 @@ struct SweepScenarioTests {
     }
 
     private static func submit(
-        _ operation: CatalogOperation, in world: MetaWorld, through machine: SimulatedNode
+        _ operation: AnyCommand, in world: MetaWorld, through machine: SimulatedNode
     ) async throws -> CommandResult? {
         try await world.ask(machine) { process -> CommandResult? in
             do throws(ClusterError) {
@@ -46,7 +45,7 @@ struct SweepScenarioTests {
     }
 
     private static func propose(
-        _ operation: CatalogOperation, in world: MetaWorld, through machine: SimulatedNode,
+        _ operation: AnyCommand, in world: MetaWorld, through machine: SimulatedNode,
         within span: Duration = .seconds(15)
     ) async throws -> Result<CommandResult, ClusterError>? {
         try await world.ask(machine) { process in
@@ -59,7 +58,7 @@ struct SweepScenarioTests {
     }
 
     private static func query(
-        _ query: CatalogQuery, in world: MetaWorld, through machine: SimulatedNode
+        _ query: AnyQuery, in world: MetaWorld, through machine: SimulatedNode
     ) async throws -> CatalogAnswer? {
         try await world.ask(machine) { process -> CatalogAnswer? in
             do throws(ClusterError) {
@@ -77,7 +76,8 @@ struct SweepScenarioTests {
     private static func lifecycle(
         of key: ChunkKey, in world: MetaWorld, through machine: SimulatedNode
     ) async throws -> ChunkLifecycle? {
-        let answer = try await Self.query(.chunkStates([key]), in: world, through: machine)
+        let answer = try await Self.query(
+            AnyQuery(ChunkStatesQuery([key])), in: world, through: machine)
         guard let states = answer?.found(by: ChunkStatesQuery.self),
             case .present(let row) = states.first
         else {
@@ -109,11 +109,12 @@ struct SweepScenarioTests {
     ) async throws -> ChunkKey {
         let bucket = try Self.bucket()
         _ = try await Self.submit(
-            .createBucket(
+            AnyCommand(
                 CreateBucket(
                     name: bucket, owner: try #require(OwnerID("root")), wrappedKey: [1])),
             in: world, through: machine)
-        let answer = try await Self.query(.bucket(bucket), in: world, through: machine)
+        let answer = try await Self.query(
+            AnyQuery(BucketQuery(bucket)), in: world, through: machine)
         guard let made = answer?.found(by: BucketQuery.self) else {
             throw MetaWorld.Tired(what: "the bucket")
         }
@@ -126,7 +127,7 @@ struct SweepScenarioTests {
                 content: ObjectContent(
                     manifest, placedBy: LayoutVersion(1), sealedFor: made.version,
                     oldestSealed: machine.environment.wallClock))
-            let result = try await Self.submit(.putObject(put), in: world, through: machine)
+            let result = try await Self.submit(AnyCommand(put), in: world, through: machine)
             guard case .stored = result?.read(as: PutObject.Outcome.self) else {
                 throw MetaWorld.Tired(what: "the object")
             }
@@ -170,12 +171,16 @@ struct SweepScenarioTests {
             for machine in world.machines {
                 let node = world.nodes[machine.index]
                 let list = ListDeletions(node: node, after: nil, limit: 10, isDiskFull: false)
-                let told = try await Self.query(.deletions(list), in: world, through: machine)
-                #expect(told == .deletions(DeletionPage(chunks: Page([key]))))
+                let told = try await Self.query(
+                    AnyQuery(DeletionsQuery(list)), in: world, through: machine)
+                #expect(
+                    told
+                        == .found(
+                            AnyAnswer(DeletionPage(chunks: Page([key])), to: DeletionsQuery.self)))
                 let confirm = ConfirmDeletions(node: node, chunks: [key])
                 #expect(
-                    try await Self.propose(.confirmDeletions(confirm), in: world, through: machine)
-                        == .success(.chunks([.done])))
+                    try await Self.propose(AnyCommand(confirm), in: world, through: machine)
+                        == .success(CommandResult(ChunkOutcome.chunks([.done]))))
             }
             try await Self.wait(
                 until: { if case .deleted = $0 { true } else { false } }, of: key, in: world,
@@ -220,7 +225,7 @@ struct SweepScenarioTests {
             }
             let list = ListDeletions(
                 node: world.nodes[0], after: nil, limit: 10, isDiskFull: true)
-            _ = try await Self.query(.deletions(list), in: world, through: machine)
+            _ = try await Self.query(AnyQuery(DeletionsQuery(list)), in: world, through: machine)
             try await Self.wait(
                 until: { if case .authorized = $0 { true } else { false } }, of: key, in: world,
                 through: machine)
@@ -239,11 +244,11 @@ struct SweepScenarioTests {
                 let correct = CorrectReferences(
                     asOf: asOf ?? .zero,
                     chunks: [.init(key: key, delta: delta, sealedLength: 116)])
-                let command = CatalogCommand(operation: .correctReferences(correct))
+                let command = CatalogCommand(correct)
                 return await process.meta.propose(
                     ProposeRequest(group: Self.group, commands: [command.encoded]))
             }
-            if (answer ?? nil)?.results == [.chunks([.done])] { return }
+            if (answer ?? nil)?.results == [CommandResult(ChunkOutcome.chunks([.done]))] { return }
         }
         throw MetaWorld.Tired(what: "a wrong count")
     }
@@ -278,14 +283,14 @@ struct SweepScenarioTests {
         try world.run {
             let key = ChunkKey(slot: try Self.bucket().slot, name: Self.chunk)
             let other = world.nodes[1]
-            let foreign: [CatalogOperation] = [
-                .markChunksForDeletion(MarkChunksForDeletion(chunks: [key])),
-                .markChunksForDeletion(MarkChunksForDeletion(holder: other, chunks: [key])),
-                .authorizeDeletions(
+            let foreign: [AnyCommand] = [
+                AnyCommand(MarkChunksForDeletion(chunks: [key])),
+                AnyCommand(MarkChunksForDeletion(holder: other, chunks: [key])),
+                AnyCommand(
                     AuthorizeDeletions(grace: .zero, chunks: [.init(key: key, homes: [other])])),
-                .confirmDeletions(ConfirmDeletions(node: other, chunks: [key])),
-                .forgetChunks([key]),
-                .correctReferences(
+                AnyCommand(ConfirmDeletions(node: other, chunks: [key])),
+                AnyCommand(ForgetChunks([key])),
+                AnyCommand(
                     CorrectReferences(
                         asOf: LogIndex(1), chunks: [.init(key: key, delta: -1, sealedLength: 1)])),
             ]

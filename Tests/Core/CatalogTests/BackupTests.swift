@@ -1,10 +1,9 @@
 import Catalog
-import CatalogNames
 import Primitives
 import Testing
 
 @Suite struct BackupTests {
-    static var operations: [CatalogOperation] {
+    static var operations: [AnyCommand] {
         let status = BackupStatus(
             time: Timestamp(milliseconds: 5), interval: .seconds(60),
             masterKeys: [MasterKeyTests.masterKey(7)])

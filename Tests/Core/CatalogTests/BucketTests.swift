@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import Primitives
 import Testing
 
@@ -8,8 +8,7 @@ import Testing
         let group = try CatalogGroup.withBucket()
         let bucket = try group.view.bucket(photos)
         func set(_ value: [UInt8]?, _ setting: BucketSetting = .policy) throws -> CommandResult? {
-            try group.send(
-                AnyCommand(SetBucketSetting(bucket: photos, setting: setting, value: value)))
+            try group.send(SetBucketSetting(bucket: photos, setting: setting, value: value))
         }
         let done = CommandResult(SetBucketSetting.Outcome.bucketSettingSet)
         #expect(try set([1, 2]) == done)
@@ -24,30 +23,34 @@ import Testing
         #expect(try group.view.setting(.policy, of: photos) == nil)
         #expect(try group.view.setting(.tags, of: photos) == [4])
         #expect(try group.view.bucket(photos) == bucket)
-        #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
         #expect(try group.view.setting(.tags, of: photos) == nil)
-        #expect(try set([5]) == .noSuchBucket)
+        #expect(try set([5]) == CommandResult(SetBucketSetting.Outcome.noSuchBucket))
     }
 
     @Test func `a bucket belongs to whoever created it first`() throws {
         let group = try CatalogGroup.withBucket()
-        #expect(try group.send(.createBucket(create(photos))) == .bucketAlreadyOwned)
-        #expect(try group.send(.createBucket(create(photos, owner: bob))) == .bucketTaken)
+        #expect(try group.send(create(photos)) == .bucketAlreadyOwned)
+        #expect(try group.send(create(photos, owner: bob)) == .bucketTaken)
         #expect(try group.view.bucket(photos)?.owner == alice)
     }
 
     @Test func `only an empty bucket can be deleted`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a"))
-        #expect(try group.send(.deleteBucket(photos)) == .bucketNotEmpty)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketNotEmpty)
         #expect(
-            try group.apply([group.command(delete("a")), group.command(.deleteBucket(photos))])
-                .results == [.objectDeleted(existed: true), .bucketDeleted])
-        #expect(try group.send(.deleteBucket(photos)) == .noSuchBucket)
+            try group.apply([group.command(delete("a")), group.command(DeleteBucket(photos))])
+                .results == [
+                    CommandResult(DeleteObject.Outcome.objectDeleted(existed: true)),
+                    CommandResult(DeleteBucket.Outcome.bucketDeleted),
+                ])
+        #expect(try group.send(DeleteBucket(photos)) == .noSuchBucket)
         #expect(try group.send(put("a")) == .noSuchBucket)
         #expect(try group.send(delete("a")) == .noSuchBucket)
         #expect(
-            try group.view.answer(.object(photos, key("a"), withManifest: false)) == .noSuchBucket)
+            try group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: false)))
+                == .noSuchBucket)
     }
 
     @Test func `data encrypted for a deleted bucket is refused by its successor`() throws {
@@ -55,16 +58,23 @@ import Testing
         let old = try group.version(of: photos)
         // Use a single entry, to show that versions differ within one too.
         let late = try group.apply([
-            group.command(.deleteBucket(photos)), group.command(.createBucket(create(photos))),
+            group.command(DeleteBucket(photos)), group.command(create(photos)),
             group.command(put("a", sealedFor: old)),
             group.command(put("a", sealedFor: old, if: .present)),
         ])
         #expect(
-            late.results == [.bucketDeleted, .bucketCreated, .bucketReplaced, .bucketReplaced])
+            late.results == [
+                CommandResult(DeleteBucket.Outcome.bucketDeleted),
+                CommandResult(CreateBucket.Outcome.bucketCreated),
+                CommandResult(PutObject.Outcome.bucketReplaced),
+                CommandResult(PutObject.Outcome.bucketReplaced),
+            ])
         #expect(late.invalidations == [.bucket(photos), .bucket(photos)])
         let new = VersionID(index: group.index, ordinal: 1)
         #expect(try group.version(of: photos) == new)
-        #expect(try group.view.answer(.object(photos, key("a"), withManifest: true)) == .absent)
+        #expect(
+            try group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: true)))
+                == .absent)
         #expect(
             try group.view.manifest(
                 ManifestID(VersionID(index: group.index, ordinal: 2)),
@@ -80,7 +90,7 @@ import Testing
     @Test func `a refused put references no chunk`() throws {
         let group = try CatalogGroup.withBucket()
         try group.apply([
-            group.command(.deleteBucket(photos)), group.command(.createBucket(create(photos))),
+            group.command(DeleteBucket(photos)), group.command(create(photos)),
         ])
         #expect(try group.send(put("a", chunks: [chunk(1)])) == .bucketReplaced)
         #expect(try group.view.chunk(chunk(1).name, in: photos.slot) == nil)
@@ -91,8 +101,8 @@ import Testing
         try group.send(put("a"))
         let old = unwrap(try group.view.head(key("a"), in: photos)).version
         try group.apply([
-            group.command(delete("a")), group.command(.deleteBucket(photos)),
-            group.command(.createBucket(create(photos))),
+            group.command(delete("a")), group.command(DeleteBucket(photos)),
+            group.command(create(photos)),
         ])
         #expect(try group.send(copy("a", old, to: "a")) == .sourceChanged)
     }
@@ -101,19 +111,19 @@ import Testing
         let group = try CatalogGroup.withBucket()
         for name in ["photo", "photos-", "photos.1", "photos2"].compactMap({ BucketName($0) }) {
             try group.own([name.slot])
-            try group.send(.createBucket(create(name)))
+            try group.send(create(name))
             #expect(
                 try group.send(put("a", in: name, sealedFor: group.version(of: name)))
                     == .stored(VersionID(index: group.index, ordinal: 0), at: group.time))
         }
-        #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
     }
 
     @Test func `an owner's buckets are listed in pages, by name`() throws {
         let group = try CatalogGroup.withBucket()
         for name in ["zebra", "apple", "mango"].map({ bucketName($0) }) {
             try group.own([name.slot])
-            try group.send(.createBucket(create(name, owner: bob)))
+            try group.send(create(name, owner: bob))
         }
         let first = try group.view.buckets(ListBuckets(owner: bob, limit: 2))
         #expect(first.map(\.name.text) == ["apple", "mango"])
@@ -130,7 +140,7 @@ import Testing
             let name = bucketName("bucket-\(number)")
             names.insert(name.text)
             try group.own([name.slot])
-            try group.send(.createBucket(create(name)))
+            try group.send(create(name))
         }
         var seen: [String] = []
         var after: BucketName?
@@ -150,16 +160,20 @@ import Testing
         try group.own([id.slot])
         let accessKey = AccessKey(id: id, owner: alice, state: .active, wrappedSecret: [1])
         let other = AccessKey(id: id, owner: bob, state: .active, wrappedSecret: [1])
-        #expect(try group.apply(operation: .createAccessKey(accessKey)) == .accessKeyCreated)
-        #expect(try group.apply(operation: .createAccessKey(accessKey)) == .accessKeyCreated)
-        #expect(try group.apply(operation: .createAccessKey(other)) == .accessKeyTaken)
-        #expect(try group.view.answer(.accessKey(id)) == .accessKey(accessKey))
+        #expect(try group.apply(operation: CreateAccessKey(accessKey)) == .accessKeyCreated)
+        #expect(try group.apply(operation: CreateAccessKey(accessKey)) == .accessKeyCreated)
+        #expect(try group.apply(operation: CreateAccessKey(other)) == .accessKeyTaken)
         #expect(
-            try group.view.answer(.accessKey(id)).withoutSecrets
-                == .accessKey(
-                    AccessKey(id: id, owner: alice, state: .active, wrappedSecret: [])))
-        #expect(try group.send(.deleteAccessKey(id)) == .accessKeyDeleted)
-        #expect(try group.view.answer(.accessKey(id)) == .absent)
+            try group.view.answer(AnyQuery(AccessKeyQuery(id)))
+                == .found(AnyAnswer(accessKey, to: AccessKeyQuery.self)))
+        #expect(
+            try group.view.answer(AnyQuery(AccessKeyQuery(id))).withoutSecrets
+                == .found(
+                    AnyAnswer(
+                        AccessKey(id: id, owner: alice, state: .active, wrappedSecret: []),
+                        to: AccessKeyQuery.self)))
+        #expect(try group.send(DeleteAccessKey(id)) == .accessKeyDeleted)
+        #expect(try group.view.answer(AnyQuery(AccessKeyQuery(id))) == .absent)
     }
 
     @Test func `an access key keeps its secret when disabled and enabled`() throws {
@@ -167,17 +181,26 @@ import Testing
         let id = accessKeyID("AKIDEXAMPLE")
         try group.own([id.slot])
         #expect(
-            try group.apply(operation: .setAccessKeyState(id, .disabled)) == .noSuchAccessKey)
+            try group.apply(operation: SetAccessKeyState(id: id, state: .disabled))
+                == .noSuchAccessKey)
         let key = AccessKey(id: id, owner: alice, state: .active, wrappedSecret: [1])
-        try group.apply(operation: .createAccessKey(key))
+        try group.apply(operation: CreateAccessKey(key))
         #expect(
-            try group.apply(operation: .setAccessKeyState(id, .disabled)) == .accessKeyStateSet)
+            try group.apply(operation: SetAccessKeyState(id: id, state: .disabled))
+                == .accessKeyStateSet)
         #expect(
-            try group.view.answer(.accessKey(id))
-                == .accessKey(AccessKey(id: id, owner: alice, state: .disabled, wrappedSecret: [1]))
+            try group.view.answer(AnyQuery(AccessKeyQuery(id)))
+                == .found(
+                    AnyAnswer(
+                        AccessKey(id: id, owner: alice, state: .disabled, wrappedSecret: [1]),
+                        to: AccessKeyQuery.self))
         )
-        #expect(try group.apply(operation: .setAccessKeyState(id, .active)) == .accessKeyStateSet)
-        #expect(try group.view.answer(.accessKey(id)) == .accessKey(key))
+        #expect(
+            try group.apply(operation: SetAccessKeyState(id: id, state: .active))
+                == .accessKeyStateSet)
+        #expect(
+            try group.view.answer(AnyQuery(AccessKeyQuery(id)))
+                == .found(AnyAnswer(key, to: AccessKeyQuery.self)))
     }
 
     @Test func `paging lists each of the group's access keys once`() throws {
@@ -188,7 +211,7 @@ import Testing
             names.insert(id.text)
             try group.own([id.slot])
             try group.apply(
-                operation: .createAccessKey(
+                operation: CreateAccessKey(
                     AccessKey(id: id, owner: alice, state: .active, wrappedSecret: [1])))
         }
         var seen: [String] = []

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Primitives
 import Testing

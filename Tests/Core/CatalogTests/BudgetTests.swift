@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
@@ -57,8 +57,8 @@ import Wire
 
     @Test func `the maximum epoch doesn't overflow`() throws {
         let group = try CatalogGroup.withBucket()
-        try group.apply(operation: AnyCommand(RetainSlots(slots: photosSlots, epoch: Epoch(.max))))
-        let release = AnyCommand(ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
+        try group.apply(operation: RetainSlots(slots: photosSlots, epoch: Epoch(.max)))
+        let release = ReleaseSlots(slots: photosSlots, epoch: Epoch(2))
         #expect(try group.apply(operation: release) == .staleEpoch(Epoch(.max)))
     }
 

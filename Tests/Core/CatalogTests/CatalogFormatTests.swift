@@ -1,148 +1,185 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import Placement
 import Primitives
 import Testing
 import Wire
 
 @Suite struct CatalogFormatTests {
-    static func operations() throws -> [CatalogOperation] {
+    static func operations() throws -> [AnyCommand] {
         let bootstrap = try SystemTests.bootstrap()
-        return [
-            .openSession(client),
-            .createBucket(create(photos)), .deleteBucket(photos), .raiseLinkEpoch(photos),
-            .setCrossOrigin(SetCrossOrigin(bucket: photos, rules: [CrossOriginTests.rule])),
-            AnyCommand(SetBucketSetting(bucket: photos, setting: .policy, value: [1, 2])),
-            AnyCommand(SetBucketSetting(bucket: photos, setting: .tags, value: nil)),
-            .revokeLink(
-                RevokeLink(
-                    bucket: photos, link: RevokedLink(expirySeconds: 5, number: 4))),
+        let commands: [any Command] = [
+            OpenSession(client),
+            create(photos), DeleteBucket(photos), RaiseLinkEpoch(of: photos),
+            SetCrossOrigin(bucket: photos, rules: [CrossOriginTests.rule]),
+            SetBucketSetting(bucket: photos, setting: .policy, value: [1, 2]),
+            SetBucketSetting(bucket: photos, setting: .tags, value: nil),
+            RevokeLink(bucket: photos, link: RevokedLink(expirySeconds: 5, number: 4)),
             put("a", if: .matches(tag("x"))),
             put("b", chunks: [chunk(1), chunk(2, holders: [NodeID(3)])]),
             copy("b", VersionID(rawValue: 5), to: "c", attributes: ObjectAttributes()),
             delete("a", if: .present),
-            .createAccessKey(bootstrap.firstAccessKey),
-            .openUpload(
-                OpenUpload(
-                    bucket: photos, key: key("u"), sealedFor: photosVersion,
-                    attributes: ObjectAttributes(contentType: "a/b"),
-                    checksum: UploadChecksum(algorithm: .crc32c, kind: .composite))),
+            CreateAccessKey(bootstrap.firstAccessKey),
+            OpenUpload(
+                bucket: photos, key: key("u"), sealedFor: photosVersion,
+                attributes: ObjectAttributes(contentType: "a/b"),
+                checksum: UploadChecksum(algorithm: .crc32c, kind: .composite)),
             UploadTests.putPart(UploadTests.upload, 3, [chunk(1), chunk(2)]),
-            .putPart(
-                PutPart(
-                    upload: UploadTests.upload, number: .max, size: 12, etag: tag("p"),
-                    sha256: Array(repeating: 1, count: 32),
-                    checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4])],
-                    source: .upload(
-                        UploadID(rawValue: 8), revision: 2, UploadTests.table([(1, 5), (3, 7)])))),
-            .completeUpload(
-                CompleteUpload(
-                    upload: UploadTests.upload, key: key("u"), revision: 3,
-                    parts: UploadTests.table([(2, 5), (3, 5), (9, 1)]),
-                    leftOut: UploadTests.set([1, 4, 5]), etag: tag("e-3"),
-                    precondition: .absent)),
-            .abortUpload(AbortUpload(upload: UploadTests.upload)),
-            .abortUpload(
-                AbortUpload(
-                    upload: UploadTests.upload, untouchedSince: Timestamp(milliseconds: 5))),
-            .sweepManifest(UploadTests.unreferenced),
-            .deleteAccessKey(bootstrap.firstAccessKey.id),
-            .setAccessKeyState(bootstrap.firstAccessKey.id, .disabled), .bootstrap(bootstrap),
-            .finishBootstrap, .registerNode(bootstrap.nodes[0]),
-            AnyCommand(SetEdgePorts(EdgePorts(http: 80, https: 443), of: bootstrap.nodes[0].id)),
-            AnyCommand(SetNodeAddress("files.example.com:9201", of: bootstrap.nodes[0].id)),
-            AnyCommand(SetNodeVersion(ClusterVersion(2), of: bootstrap.nodes[0].id)),
-            AnyCommand(RaiseClusterVersion(to: ClusterVersion(2))),
-            .setLayout(SetLayout(expected: .none, layout: bootstrap.layout)),
-            .setGroupTable(SetGroupTable(expected: 0, table: bootstrap.groupTable)),
-            .addLinkKey(bootstrap.linkKey), .removeLinkKey(id: "link-1"),
-            .addLinkKey(
+            PutPart(
+                upload: UploadTests.upload, number: .max, size: 12, etag: tag("p"),
+                sha256: Array(repeating: 1, count: 32),
+                checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4])],
+                source: .upload(
+                    UploadID(rawValue: 8), revision: 2, UploadTests.table([(1, 5), (3, 7)]))),
+            CompleteUpload(
+                upload: UploadTests.upload, key: key("u"), revision: 3,
+                parts: UploadTests.table([(2, 5), (3, 5), (9, 1)]),
+                leftOut: UploadTests.set([1, 4, 5]), etag: tag("e-3"),
+                precondition: .absent),
+            AbortUpload(upload: UploadTests.upload),
+            AbortUpload(upload: UploadTests.upload, untouchedSince: Timestamp(milliseconds: 5)),
+            SweepManifest(UploadTests.unreferenced),
+            DeleteAccessKey(bootstrap.firstAccessKey.id),
+            SetAccessKeyState(id: bootstrap.firstAccessKey.id, state: .disabled), bootstrap,
+            FinishBootstrap(), RegisterNode(bootstrap.nodes[0]),
+            SetEdgePorts(EdgePorts(http: 80, https: 443), of: bootstrap.nodes[0].id),
+            SetNodeAddress("files.example.com:9201", of: bootstrap.nodes[0].id),
+            SetNodeVersion(ClusterVersion(2), of: bootstrap.nodes[0].id),
+            RaiseClusterVersion(to: ClusterVersion(2)),
+            SetLayout(expected: .none, layout: bootstrap.layout),
+            SetGroupTable(expected: 0, table: bootstrap.groupTable),
+            AddLinkKey(bootstrap.linkKey), RemoveLinkKey(id: "link-1"),
+            AddLinkKey(
                 LinkKey(
                     id: "K2", algorithm: .rsa, publicKey: [1], wrappedPrivateKey: [],
                     grant: LinkKeyGrant(
                         owner: alice, prefixes: ["photos/", "photos/a/"], onlySHA256: true))),
-            .setWrappingKey(
-                SetWrappingKey(
-                    generation: 4, key: MasterKeyTests.masterKey(7),
-                    former: [MasterKeyTests.masterKey(6)])),
-            .rewrapSecrets(
+            SetWrappingKey(
+                generation: 4, key: MasterKeyTests.masterKey(7),
+                former: [MasterKeyTests.masterKey(6)]),
+            RewrapSecrets(
                 [
                     SecretLocation.bucket(photos), .accessKey(bootstrap.firstAccessKey.id),
                     .linkKey("1"), .firstAccessKey(bootstrap.firstAccessKey.id),
                 ].map { RewrappedSecret(place: $0, old: [1, 2], new: [3]) }),
-            .retireMasterKey(
-                RetireMasterKey(key: MasterKeyTests.masterKey(6), tableVersion: 9)),
-        ] + BackupTests.operations + EnrollmentTests.operations + DeletionFormatTests.operations
+            RetireMasterKey(key: MasterKeyTests.masterKey(6), tableVersion: 9),
+        ]
+        return commands.map(AnyCommand.init) + BackupTests.operations + EnrollmentTests.operations
+            + DeletionFormatTests.operations
             + RepairTests.operations + RestoreTests.operations
             + SlotMoveFormatTests.operations + VersionSamples.operations + DriveSamples.operations
     }
 
     static let results: [CommandResult] =
         [
-            .malformed, .wrongGroup, .sessionUnknown, .slotNotOwned(Epoch(3)), .limitReached,
-            .sessionOpened(firstSequence: 9), .slotsAdopted(Epoch(1)),
-            .slotsReleased(Epoch(2), versionFloor: 7), .staleEpoch(Epoch(4)), .bucketCreated,
-            .crossOriginSet, .bucketAlreadyOwned, .bucketTaken, .bucketDeleted, .bucketNotEmpty,
-            .noSuchBucket,
-            .bucketReplaced,
-            .stored(VersionID(rawValue: 65_536), at: Timestamp(milliseconds: 5)),
-            .preconditionFailed,
-            .noSuchKey, .sourceChanged, .objectDeleted(existed: true), .accessKeyCreated,
-            .accessKeyTaken, .accessKeyDeleted, .accessKeyStateSet, .noSuchAccessKey,
-            .chunkMarkedForDeletion(chunk(1).name),
-            .uploadOpened(UploadID(rawValue: 4)), .noSuchUpload,
-            .partStored(revision: 5, at: Timestamp(milliseconds: 6)), .uploadChanged(revision: 7),
-            .uploadAlreadyCompleted(VersionID(rawValue: 8), at: Timestamp(milliseconds: 9)),
-            .uploadAborted, .uploadActive, .manifestSwept(isDone: true), .bootstrapped,
-            .alreadyBootstrapped(unwrap(ClusterID(bytes: Array(0..<16)))), .bootstrapFinished,
-            .nodeRegistered, .nodeIdentityUsed, .layoutSet(LayoutVersion(1)),
-            .layoutChanged(current: LayoutVersion(2)), .groupTableSet(version: 3),
-            .groupTableChanged(current: 4), .linkRevoked,
-            .linkEpochRaised(VersionID(rawValue: 9)), .linkKeyAdded, .linkKeyTaken, .linkKeyRemoved,
-            .wrongMasterKey, .wrappingKeySet(generation: 2), .wrappingKeyKept(generation: 3),
-            .secretsRewrapped(count: 64), .masterKeyRetired, .masterKeyNeeded,
-            .chunkMarkedForDeletion(chunk(3).name), .chunks([.done, .referenced, .lost]),
-            .slotsNotImported, .slotsRetained(Epoch(4)), .rowsErased(isDone: true),
-            .rowsImported(batches: 7), .slotMoves([SlotMoveFormatTests.move]),
-            .moveInProgress(Epoch(5)), .noSuchSlotMove, .noSuchGroup,
+            .refused(.malformed), .refused(.wrongGroup), .refused(.sessionUnknown),
+            .refused(.slotNotOwned(Epoch(3))), CommandResult(CreateBucket.Outcome.limitReached),
+            CommandResult(OpenSession.Outcome.sessionOpened(firstSequence: 9)),
+            CommandResult(AdoptSlots.Outcome.slotsAdopted(Epoch(1))),
+            CommandResult(ReleaseSlots.Outcome.slotsReleased(Epoch(2), versionFloor: 7)),
+            CommandResult(AdoptSlots.Outcome.staleEpoch(Epoch(4))),
+            CommandResult(CreateBucket.Outcome.bucketCreated),
+            CommandResult(SetCrossOrigin.Outcome.crossOriginSet),
+            CommandResult(CreateBucket.Outcome.bucketAlreadyOwned),
+            CommandResult(CreateBucket.Outcome.bucketTaken),
+            CommandResult(DeleteBucket.Outcome.bucketDeleted),
+            CommandResult(DeleteBucket.Outcome.bucketNotEmpty),
+            CommandResult(DeleteBucket.Outcome.noSuchBucket),
+            CommandResult(PutObject.Outcome.bucketReplaced),
+            CommandResult(
+                CopyObject.Outcome.stored(
+                    VersionID(rawValue: 65_536), at: Timestamp(milliseconds: 5))),
+            CommandResult(CopyObject.Outcome.preconditionFailed),
+            CommandResult(CopyObject.Outcome.noSuchKey),
+            CommandResult(CopyObject.Outcome.sourceChanged),
+            CommandResult(DeleteObject.Outcome.objectDeleted(existed: true)),
+            CommandResult(CreateAccessKey.Outcome.accessKeyCreated),
+            CommandResult(CreateAccessKey.Outcome.accessKeyTaken),
+            CommandResult(DeleteAccessKey.Outcome.accessKeyDeleted),
+            CommandResult(SetAccessKeyState.Outcome.accessKeyStateSet),
+            CommandResult(SetAccessKeyState.Outcome.noSuchAccessKey),
+            CommandResult(PutObject.Outcome.chunkMarkedForDeletion(chunk(1).name)),
+            CommandResult(OpenUpload.Outcome.uploadOpened(UploadID(rawValue: 4))),
+            CommandResult(AbortUpload.Outcome.noSuchUpload),
+            CommandResult(PutPart.Outcome.partStored(revision: 5, at: Timestamp(milliseconds: 6))),
+            CommandResult(CompleteUpload.Outcome.uploadChanged(revision: 7)),
+            CommandResult(
+                CompleteUpload.Outcome.uploadAlreadyCompleted(
+                    VersionID(rawValue: 8), at: Timestamp(milliseconds: 9))),
+            CommandResult(AbortUpload.Outcome.uploadAborted),
+            CommandResult(AbortUpload.Outcome.uploadActive),
+            CommandResult(SweepManifest.Outcome.manifestSwept(isDone: true)),
+            CommandResult(Bootstrap.Outcome.bootstrapped),
+            CommandResult(
+                Bootstrap.Outcome.alreadyBootstrapped(unwrap(ClusterID(bytes: Array(0..<16))))),
+            CommandResult(FinishBootstrap.Outcome.bootstrapFinished),
+            CommandResult(RegisterNode.Outcome.nodeRegistered),
+            CommandResult(RegisterNode.Outcome.nodeIdentityUsed),
+            CommandResult(FollowLayout.Outcome.layoutSet(LayoutVersion(1))),
+            CommandResult(FollowLayout.Outcome.layoutChanged(current: LayoutVersion(2))),
+            CommandResult(SetGroupTable.Outcome.groupTableSet(version: 3)),
+            CommandResult(SetGroupTable.Outcome.groupTableChanged(current: 4)),
+            CommandResult(RevokeLink.Outcome.linkRevoked),
+            CommandResult(RaiseLinkEpoch.Outcome.linkEpochRaised(VersionID(rawValue: 9))),
+            CommandResult(AddLinkKey.Outcome.linkKeyAdded),
+            CommandResult(AddLinkKey.Outcome.linkKeyTaken),
+            CommandResult(RemoveLinkKey.Outcome.linkKeyRemoved),
+            CommandResult(CreateBucket.Outcome.wrongMasterKey),
+            CommandResult(SetWrappingKey.Outcome.wrappingKeySet(generation: 2)),
+            CommandResult(SetWrappingKey.Outcome.wrappingKeyKept(generation: 3)),
+            CommandResult(RewrapSecrets.Outcome.secretsRewrapped(count: 64)),
+            CommandResult(RetireMasterKey.Outcome.masterKeyRetired),
+            CommandResult(RetireMasterKey.Outcome.masterKeyNeeded),
+            CommandResult(PutObject.Outcome.chunkMarkedForDeletion(chunk(3).name)),
+            CommandResult(ChunkOutcome.chunks([.done, .referenced, .lost])),
+            CommandResult(AdoptSlots.Outcome.slotsNotImported),
+            CommandResult(RetainSlots.Outcome.slotsRetained(Epoch(4))),
+            CommandResult(ClearImport.Outcome.rowsErased(isDone: true)),
+            CommandResult(ImportRows.Outcome.rowsImported(batches: 7)),
+            CommandResult(AdvanceSlotMove.Outcome.slotMoves([SlotMoveFormatTests.move])),
+            CommandResult(AdvanceSlotMove.Outcome.moveInProgress(Epoch(5))),
+            CommandResult(AdvanceSlotMove.Outcome.noSuchSlotMove),
+            CommandResult(MoveSlots.Outcome.noSuchGroup),
         ] + VersionSamples.results
 
-    static let queries: [CatalogQuery] =
-        [
-            .object(photos, key("a"), withManifest: true),
-            .manifest(photos, ManifestID(rawValue: 4)), .bucket(photos),
-            .buckets(ListBuckets(owner: alice, after: photos, limit: 5)),
-            .objects(
-                ListObjects(
-                    bucket: photos, prefix: [1], delimiter: [2], start: .afterPrefix([3]), limit: 4)
-            ),
-            .accessKey(accessKeyID("AKID")), .accessKeys(ListAccessKeys()),
-            .accessKeys(ListAccessKeys(after: accessKeyID("AKID"), limit: 5)),
-            .slot(Slot(rawValue: 3)),
-            .applied,
-            .manifestParts(photos, ManifestID(rawValue: 4), from: .min, limit: 5),
-            .upload(UploadTests.upload),
-            .uploads(
-                ListUploads(
-                    bucket: photos, prefix: [1], delimiter: [2],
-                    start: .after([3], UploadID(rawValue: 4)), limit: 5)),
-            .uploads(ListUploads(bucket: photos, start: .afterKey([3]))),
-            .uploads(ListUploads(bucket: photos, start: .afterPrefix([3]))),
-            .uploadParts(UploadTests.upload, after: .max, limit: 7),
-            .uploadParts(UploadTests.upload, after: nil, limit: 1_000),
-            .deduplicated(photos, RandomOperations.fingerprints.suffix(2)),
-            AnyQuery(BucketSettingQuery(.policy, of: photos)),
-            .masterKeys, .configuration,
-            .cluster,
-            .tables(known: TableVersions(layout: LayoutVersion(3), groupTable: 4, nodes: 5)),
-            AnyQuery(EnrollmentQuery(NodeID(9))),
-            .nodes, .groupTable, .linkKeys,
-            .deletions(
-                ListDeletions(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true)),
-            .chunkStates([chunkKey(1), chunkKey(2)]), .revokedLinks(photos), .repairLedger,
-            .pendingCopies(ListPendingCopies(node: NodeID(3), after: nil, limit: 9)),
-            .holdings(ListHoldings(node: NodeID(3), after: chunkKey(1), limit: 9)),
-        ] + RestoreTests.queries + VersionSamples.queries + DriveSamples.queries
+    private static let ownQueries: [any Query] = [
+        ObjectQuery(key("a"), in: photos, withManifest: true),
+        ManifestQuery(ManifestID(rawValue: 4), in: photos), BucketQuery(photos),
+        BucketsQuery(ListBuckets(owner: alice, after: photos, limit: 5)),
+        ObjectsQuery(
+            ListObjects(
+                bucket: photos, prefix: [1], delimiter: [2], start: .afterPrefix([3]), limit: 4)),
+        AccessKeyQuery(accessKeyID("AKID")), AccessKeysQuery(ListAccessKeys()),
+        AccessKeysQuery(ListAccessKeys(after: accessKeyID("AKID"), limit: 5)),
+        SlotQuery(of: Slot(rawValue: 3)),
+        AppliedQuery(),
+        ManifestPartsQuery(ManifestID(rawValue: 4), in: photos, from: .min, limit: 5),
+        UploadQuery(UploadTests.upload),
+        UploadsQuery(
+            ListUploads(
+                bucket: photos, prefix: [1], delimiter: [2],
+                start: .after([3], UploadID(rawValue: 4)), limit: 5)),
+        UploadsQuery(ListUploads(bucket: photos, start: .afterKey([3]))),
+        UploadsQuery(ListUploads(bucket: photos, start: .afterPrefix([3]))),
+        UploadPartsQuery(UploadTests.upload, after: .max, limit: 7),
+        UploadPartsQuery(UploadTests.upload, after: nil, limit: 1_000),
+        DeduplicatedChunksQuery(RandomOperations.fingerprints.suffix(2), in: photos),
+        BucketSettingQuery(.policy, of: photos),
+        MasterKeysQuery(), ConfigurationQuery(),
+        ClusterQuery(),
+        TablesQuery(known: TableVersions(layout: LayoutVersion(3), groupTable: 4, nodes: 5)),
+        EnrollmentQuery(NodeID(9)),
+        NodesQuery(), GroupTableQuery(), LinkKeysQuery(),
+        DeletionsQuery(
+            ListDeletions(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true)),
+        ChunkStatesQuery([chunkKey(1), chunkKey(2)]), RevokedLinksQuery(of: photos),
+        RepairLedgerQuery(),
+        PendingCopiesQuery(ListPendingCopies(node: NodeID(3), after: nil, limit: 9)),
+        HoldingsQuery(ListHoldings(node: NodeID(3), after: chunkKey(1), limit: 9)),
+    ]
+    static let queries: [AnyQuery] =
+        ownQueries.map(AnyQuery.init) + RestoreTests.queries + VersionSamples.queries
+        + DriveSamples.queries
 
     static func answers() throws -> [CatalogAnswer] {
         let bootstrap = try SystemTests.bootstrap()
@@ -162,68 +199,109 @@ import Wire
             links: BucketLinks(
                 epoch: VersionID(rawValue: 6), revision: VersionID(rawValue: 7), revokedCount: 1))
         return [
-            .slotNotOwned(Epoch(1)), .absent, .noSuchBucket, .object(head, nil),
-            .object(head, .chunks([chunk(1)])), .manifest(.chunks([])), .bucket(bucket),
-            .manifest(.parts(UploadTests.table([(1, 5), (2, 5), (3, 4)]))),
-            .manifestParts(UploadTests.parts), .upload(UploadTests.opened, UploadTests.progress),
-            .completedUpload(UploadTests.completed),
-            .uploads(
-                UploadPage(
-                    [
-                        .entry(
-                            ListedUpload(
-                                key: key("a"), id: UploadID(rawValue: 5),
-                                opened: Timestamp(milliseconds: 6), checksum: nil)),
-                        .commonPrefix([1]),
-                    ], next: .after([2], UploadID(rawValue: 5)))),
-            .uploadParts(
-                UploadPartPage(
-                    revision: 4, parts: Page(UploadTests.parts.map { ListedPart($0) }, next: .max))),
-            .deduplicated([nil, chunk(1)]),
-            .buckets([bucket], of: SlotTally(photosSlots)),
-            .bucket(bucket.with(crossOrigin: [CrossOriginTests.rule])),
-            .bucket(bucket.with(.enabled).with(versionLifetime: .seconds(86_400))),
-            .objects(
-                ObjectPage([.entry(listed), .commonPrefix([1])], next: .after([2]))),
-            .revokedLinks(
-                RevokedLinks(
-                    links: bucket.links, revoked: [RevokedLink(expirySeconds: 5, number: 4)])),
-            .accessKey(bootstrap.firstAccessKey),
-            .accessKeys([bootstrap.firstAccessKey], of: SlotTally(photosSlots)),
-            .slot(.owned(Epoch(1), versionBase: 2)),
-            .slot(.released(Epoch(2), versionFloor: 3)),
-            .applied(.start),
-            .cluster(
-                Cluster(
-                    id: bootstrap.cluster, created: Timestamp(milliseconds: 1),
-                    firstAccessKey: bootstrap.firstAccessKey)),
-            .tables(ClusterTables()), .tables(ClusterTables(versions: VersionTable())),
-            .tables(
-                ClusterTables(
-                    layout: bootstrap.layout, groupTable: bootstrap.groupTable,
-                    nodes: ClusterTables.Nodes(version: 3, records: bootstrap.nodes))),
-            .nodes(bootstrap.nodes), EnrollmentTests.answer(bootstrap.nodes[0]),
-            .groupTable(bootstrap.groupTable), .linkKeys([bootstrap.linkKey]),
-            .configuration([1, 2, 3]),
+            .slotNotOwned(Epoch(1)), .absent, .noSuchBucket,
+            .found(AnyAnswer(FoundObject(head, nil), to: ObjectQuery.self)),
+            .found(AnyAnswer(FoundObject(head, .chunks([chunk(1)])), to: ObjectQuery.self)),
+            .found(AnyAnswer(.chunks([]), to: ManifestQuery.self)),
+            .found(AnyAnswer(bucket, to: BucketQuery.self)),
+            .found(
+                AnyAnswer(
+                    .parts(UploadTests.table([(1, 5), (2, 5), (3, 4)])), to: ManifestQuery.self)),
+            .found(AnyAnswer(Page(UploadTests.parts), to: ManifestPartsQuery.self)),
+            .found(
+                AnyAnswer(.open(UploadTests.opened, UploadTests.progress), to: UploadQuery.self)),
+            .found(AnyAnswer(.completed(UploadTests.completed), to: UploadQuery.self)),
+            .found(
+                AnyAnswer(
+                    UploadPage(
+                        [
+                            .entry(
+                                ListedUpload(
+                                    key: key("a"), id: UploadID(rawValue: 5),
+                                    opened: Timestamp(milliseconds: 6), checksum: nil)),
+                            .commonPrefix([1]),
+                        ], next: .after([2], UploadID(rawValue: 5))), to: UploadsQuery.self)),
+            .found(
+                AnyAnswer(
+                    UploadPartPage(
+                        revision: 4,
+                        parts: Page(UploadTests.parts.map { ListedPart($0) }, next: .max)),
+                    to: UploadPartsQuery.self)),
+            .found(AnyAnswer(FoundChunks([nil, chunk(1)]), to: DeduplicatedChunksQuery.self)),
+            .found(
+                AnyAnswer(
+                    BucketPage(Page([bucket]), of: SlotTally(photosSlots)), to: BucketsQuery.self)),
+            .found(
+                AnyAnswer(bucket.with(crossOrigin: [CrossOriginTests.rule]), to: BucketQuery.self)),
+            .found(
+                AnyAnswer(
+                    bucket.with(.enabled).with(versionLifetime: .seconds(86_400)),
+                    to: BucketQuery.self)),
+            .found(
+                AnyAnswer(
+                    ObjectPage([.entry(listed), .commonPrefix([1])], next: .after([2])),
+                    to: ObjectsQuery.self)),
+            .found(
+                AnyAnswer(
+                    RevokedLinks(
+                        links: bucket.links, revoked: [RevokedLink(expirySeconds: 5, number: 4)]),
+                    to: RevokedLinksQuery.self)),
+            .found(AnyAnswer(bootstrap.firstAccessKey, to: AccessKeyQuery.self)),
+            .found(
+                AnyAnswer(
+                    AccessKeyPage(Page([bootstrap.firstAccessKey]), of: SlotTally(photosSlots)),
+                    to: AccessKeysQuery.self)),
+            .found(AnyAnswer(.owned(Epoch(1), versionBase: 2), to: SlotQuery.self)),
+            .found(AnyAnswer(.released(Epoch(2), versionFloor: 3), to: SlotQuery.self)),
+            .found(AnyAnswer(.start, to: AppliedQuery.self)),
+            .found(
+                AnyAnswer(
+                    Cluster(
+                        id: bootstrap.cluster, created: Timestamp(milliseconds: 1),
+                        firstAccessKey: bootstrap.firstAccessKey), to: ClusterQuery.self)),
+            .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)),
+            .found(AnyAnswer(ClusterTables(versions: VersionTable()), to: TablesQuery.self)),
+            .found(
+                AnyAnswer(
+                    ClusterTables(
+                        layout: bootstrap.layout, groupTable: bootstrap.groupTable,
+                        nodes: ClusterTables.Nodes(version: 3, records: bootstrap.nodes)),
+                    to: TablesQuery.self)),
+            .found(AnyAnswer(bootstrap.nodes, to: NodesQuery.self)),
+            EnrollmentTests.answer(bootstrap.nodes[0]),
+            .found(AnyAnswer(bootstrap.groupTable, to: GroupTableQuery.self)),
+            .found(AnyAnswer([bootstrap.linkKey], to: LinkKeysQuery.self)),
+            .found(AnyAnswer([1, 2, 3], to: ConfigurationQuery.self)),
             .found(AnyAnswer([1, 2], to: BucketSettingQuery.self)),
-            .masterKeys(MasterKeys(generation: 2, wrapping: MasterKeyTests.masterKey(1))),
-            .deletions(
-                DeletionPage(chunks: Page([chunkKey(1)], next: chunkKey(1)), hasPendingCopies: true)
-            ),
-            .pendingCopies(
-                PendingCopyPage(
-                    asOf: LogIndex(4),
-                    copies: Page([
-                        PendingCopy(key: chunkKey(1), sealedLength: 5, sources: [NodeID(1)])
-                    ]))),
-            .holdings(Page([chunkKey(1)], next: chunkKey(2))),
-            .repairLedger(RepairLedger(), underReplicatedSince: Timestamp(milliseconds: 3)),
-            .chunkStates(
-                [.slotNotOwned, .absent] + DeletionFormatTests.rows.map { .present($0) }),
+            .found(
+                AnyAnswer(
+                    MasterKeys(generation: 2, wrapping: MasterKeyTests.masterKey(1)),
+                    to: MasterKeysQuery.self)),
+            .found(
+                AnyAnswer(
+                    DeletionPage(
+                        chunks: Page([chunkKey(1)], next: chunkKey(1)), hasPendingCopies: true),
+                    to: DeletionsQuery.self)),
+            .found(
+                AnyAnswer(
+                    PendingCopyPage(
+                        asOf: LogIndex(4),
+                        copies: Page([
+                            PendingCopy(key: chunkKey(1), sealedLength: 5, sources: [NodeID(1)])
+                        ])), to: PendingCopiesQuery.self)),
+            .found(AnyAnswer(Page([chunkKey(1)], next: chunkKey(2)), to: HoldingsQuery.self)),
+            .found(
+                AnyAnswer(
+                    RepairReport(RepairLedger(), underReplicatedSince: Timestamp(milliseconds: 3)),
+                    to: RepairLedgerQuery.self)),
+            .found(
+                AnyAnswer(
+                    [.slotNotOwned, .absent] + DeletionFormatTests.rows.map { .present($0) },
+                    to: ChunkStatesQuery.self)),
         ] + VersionSamples.answers(listed) + (try DriveSamples.answers())
     }
 
-    static func command(_ operation: CatalogOperation) -> CatalogCommand {
+    static func command(_ operation: AnyCommand) -> CatalogCommand {
         CatalogCommand(
             identity: CommandIdentity(session: client, sequence: 5, firstUnacknowledged: 4),
             operation: operation)
@@ -238,7 +316,7 @@ import Wire
             #expect(try CommandResult(decoding: result.encoded) == result)
         }
         for query in Self.queries {
-            #expect(try CatalogQuery(decoding: query.encoded) == query)
+            #expect(try AnyQuery(decoding: query.encoded) == query)
         }
         for answer in try Self.answers() {
             #expect(try CatalogAnswer(decoding: answer.encoded) == answer)
@@ -258,7 +336,7 @@ import Wire
         for sample in Self.queries.map(\.encoded) {
             for _ in 0..<100 {
                 let bytes = Self.mutated(sample, using: &random)
-                guard let query = try? CatalogQuery(decoding: bytes) else { continue }
+                guard let query = try? AnyQuery(decoding: bytes) else { continue }
                 #expect(query.encoded == bytes)
             }
         }
@@ -347,8 +425,8 @@ import Wire
         var sealed: [UInt8] = [1]
         var attributes = ObjectAttributes()
 
-        var operation: CatalogOperation {
-            .putObject(
+        var operation: AnyCommand {
+            AnyCommand(
                 PutObject(
                     bucket: photos, key: key("a"), size: self.size, etag: tag("e"),
                     sha256: self.sha256, attributes: self.attributes,
@@ -361,7 +439,7 @@ import Wire
 
     @Test func `an object's size must equal the sum of its chunks`() {
         let command = Self.command(
-            .putObject(
+            AnyCommand(
                 PutObject(
                     bucket: photos, key: key("a"), size: 199, etag: tag("e"),
                     content: ObjectContent(
@@ -371,11 +449,11 @@ import Wire
     }
 
     @Test func `a non-idempotent command needs an identity within the session window`() {
-        let nameless = CatalogCommand(operation: put("a"))
+        let nameless = CatalogCommand(put("a"))
         #expect(throws: FormatError.self) { try CatalogCommand(decoding: nameless.encoded) }
         let tooFar = CatalogCommand(
             identity: CommandIdentity(session: client, sequence: 1_024, firstUnacknowledged: 0),
-            operation: put("a"))
+            put("a"))
         #expect(throws: FormatError.self) { try CatalogCommand(decoding: tooFar.encoded) }
     }
 }

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
@@ -24,7 +24,7 @@ final class CatalogGroup {
         let group = CatalogGroup()
         try group.own([photos.slot])
         try group.open(client)
-        #expect(try group.send(.createBucket(create(photos))) == .bucketCreated)
+        #expect(try group.send(create(photos)) == .bucketCreated)
         return group
     }
 
@@ -33,10 +33,9 @@ final class CatalogGroup {
         try self.apply(
             slots.map {
                 CatalogCommand(
-                    operation: .adoptSlots(
-                        AdoptSlots(
-                            slots: SlotRange(first: $0, last: $0), epoch: Epoch(1),
-                            versionFloor: versionFloor)))
+                    AdoptSlots(
+                        slots: SlotRange(first: $0, last: $0), epoch: Epoch(1),
+                        versionFloor: versionFloor))
             })
     }
 
@@ -79,13 +78,13 @@ final class CatalogGroup {
 
     /// Applies one operation without an identity.
     @discardableResult
-    func apply(operation: CatalogOperation) throws -> CommandResult? {
+    func apply(operation: AnyCommand) throws -> CommandResult? {
         try self.apply([CatalogCommand(operation: operation)]).results.first
     }
 
     /// Opens a session and starts tracking its sequence numbers.
     func open(_ session: SessionID) throws {
-        let result = try self.apply(operation: .openSession(session))
+        let result = try self.apply(operation: OpenSession(session))
         guard case .sessionOpened(let first) = result?.read(as: OpenSession.Outcome.self) else {
             Issue.record("session \(session) was not opened")
             return
@@ -94,8 +93,7 @@ final class CatalogGroup {
     }
 
     /// Returns the session's next command, acknowledging all earlier ones.
-    func command(_ operation: CatalogOperation, from session: SessionID = client) -> CatalogCommand
-    {
+    func command(_ operation: AnyCommand, from session: SessionID = client) -> CatalogCommand {
         let sequence = self.nextSequence[session] ?? 0
         self.nextSequence[session] = sequence + 1
         return CatalogCommand(
@@ -106,10 +104,42 @@ final class CatalogGroup {
 
     /// Applies one new command in an entry of its own.
     @discardableResult
-    func send(
-        _ operation: CatalogOperation, from session: SessionID = client
-    ) throws -> CommandResult? {
+    func send(_ operation: AnyCommand, from session: SessionID = client) throws -> CommandResult? {
         try self.apply([self.command(operation, from: session)]).results.first
+    }
+}
+
+/// The same calls for a command of a known type. The result is the command's own outcome where a
+/// test compares it with one, and `nil` then stands for a refusal.
+extension CatalogGroup {
+    func command(_ command: some Command, from session: SessionID = client) -> CatalogCommand {
+        self.command(AnyCommand(command), from: session)
+    }
+
+    @discardableResult
+    func send(_ command: some Command, from session: SessionID = client) throws -> CommandResult? {
+        try self.send(AnyCommand(command), from: session)
+    }
+
+    @_disfavoredOverload
+    func send<C: Command>(_ command: C, from session: SessionID = client) throws -> C.Outcome? {
+        try self.send(AnyCommand(command), from: session)?.read(as: C.Outcome.self)
+    }
+
+    @discardableResult
+    func apply(operation: some Command) throws -> CommandResult? {
+        try self.apply(operation: AnyCommand(operation))
+    }
+
+    @_disfavoredOverload
+    func apply<C: Command>(operation: C) throws -> C.Outcome? {
+        try self.apply(operation: AnyCommand(operation))?.read(as: C.Outcome.self)
+    }
+
+    /// Applies a command on chunks, and returns the verdict on each.
+    func verdicts(of command: any Command) throws -> [ChunkVerdict]? {
+        let outcome = try self.apply(operation: AnyCommand(command))?.read(as: ChunkOutcome.self)
+        return if case .chunks(let verdicts) = outcome { verdicts } else { nil }
     }
 }
 
@@ -120,7 +150,7 @@ extension CatalogGroup {
             before: self.time + .seconds(1), limit: 1
         )
         .first {
-            while try self.apply(operation: .sweepManifest(unreferenced))
+            while try self.apply(operation: SweepManifest(unreferenced))
                 != .manifestSwept(isDone: true)
             {}
         }
@@ -138,10 +168,10 @@ extension CatalogGroup {
     func deleteAndForget(_ counter: UInt64) throws {
         let (key, store) = (chunkKey(counter), NodeID(1))
         let authorized = AuthorizeDeletions(grace: .zero, chunks: [.init(key: key, homes: [store])])
-        try self.apply(operation: .authorizeDeletions(authorized))
-        try self.apply(operation: .confirmDeletions(ConfirmDeletions(node: store, chunks: [key])))
+        try self.apply(operation: AnyCommand(authorized))
+        try self.apply(operation: ConfirmDeletions(node: store, chunks: [key]))
         self.pass(CatalogLimits.tombstoneLifetime)
-        #expect(try self.apply(operation: .forgetChunks([key])) == .chunks([.done]))
+        #expect(try self.apply(operation: ForgetChunks([key])) == .chunks([.done]))
         // The previous session has expired.
         try self.open(client)
     }
@@ -216,14 +246,13 @@ func chunkKey(_ counter: UInt64, in slot: Slot = photos.slot) -> ChunkKey {
 func put(
     _ text: String, in bucket: BucketName = photos, sealedFor version: VersionID = photosVersion,
     tag name: String = "tag-1", if precondition: ObjectPrecondition = .none
-) -> CatalogOperation {
-    .putObject(
-        PutObject(
-            bucket: bucket, key: key(text), size: 3, etag: tag(name),
-            content: ObjectContent(
-                .inline(name: ChunkName(high: 9, low: 1), sealed: [1, 2, 3]),
-                placedBy: LayoutVersion(1), sealedFor: version),
-            precondition: precondition))
+) -> PutObject {
+    PutObject(
+        bucket: bucket, key: key(text), size: 3, etag: tag(name),
+        content: ObjectContent(
+            .inline(name: ChunkName(high: 9, low: 1), sealed: [1, 2, 3]),
+            placedBy: LayoutVersion(1), sealedFor: version),
+        precondition: precondition)
 }
 
 /// A sealing time that is never too old, however far a test advances the clock.
@@ -233,29 +262,27 @@ let neverStale = Timestamp(milliseconds: .max)
 func put(
     _ text: String, chunks: [ChunkReference], oldestSealed: Timestamp? = neverStale,
     placedBy layout: LayoutVersion = LayoutVersion(1), tag name: String = "tag-1"
-) -> CatalogOperation {
-    .putObject(
-        PutObject(
-            bucket: photos, key: key(text),
-            size: chunks.reduce(0) { $0 + UInt64($1.plainLength) }, etag: tag(name),
-            content: ObjectContent(
-                .chunks(chunks), placedBy: layout, sealedFor: photosVersion,
-                oldestSealed: oldestSealed)))
+) -> PutObject {
+    PutObject(
+        bucket: photos, key: key(text),
+        size: chunks.reduce(0) { $0 + UInt64($1.plainLength) }, etag: tag(name),
+        content: ObjectContent(
+            .chunks(chunks), placedBy: layout, sealedFor: photosVersion,
+            oldestSealed: oldestSealed))
 }
 
 /// Returns a command that copies a version to another key.
 func copy(
     _ source: String, _ version: VersionID, to text: String, attributes: ObjectAttributes? = nil,
     if precondition: ObjectPrecondition = .none
-) -> CatalogOperation {
-    .copyObject(
-        CopyObject(
-            bucket: photos, source: key(source), version: version, key: key(text),
-            attributes: attributes, precondition: precondition))
+) -> CopyObject {
+    CopyObject(
+        bucket: photos, source: key(source), version: version, key: key(text),
+        attributes: attributes, precondition: precondition)
 }
 
 func delete(
     _ text: String, in bucket: BucketName = photos, if precondition: ObjectPrecondition = .none
-) -> CatalogOperation {
-    .deleteObject(DeleteObject(bucket: bucket, key: key(text), precondition: precondition))
+) -> DeleteObject {
+    DeleteObject(bucket: bucket, key: key(text), precondition: precondition)
 }

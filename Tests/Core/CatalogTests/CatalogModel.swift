@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import Placement
 import Primitives
 
@@ -75,68 +75,89 @@ struct CatalogModel {
     /// Applies an operation and returns the expected result. Anything it creates gets `version` and
     /// `time`.
     mutating func apply(
-        _ operation: CatalogOperation, as version: VersionID, at time: Timestamp
+        _ operation: AnyCommand, as version: VersionID, at time: Timestamp
     ) -> CommandResult {
         switch operation.command {
         case let create as CreateBucket:
             if let present = self.buckets[create.name] {
-                return present.owner == create.owner ? .bucketAlreadyOwned : .bucketTaken
+                return present.owner == create.owner
+                    ? CommandResult(CreateBucket.Outcome.bucketAlreadyOwned)
+                    : CommandResult(CreateBucket.Outcome.bucketTaken)
             }
             self.buckets[create.name] = Bucket(owner: create.owner, version: version)
             self.bucketVersions[create.name, default: []].append(version)
-            return .bucketCreated
+            return CommandResult(CreateBucket.Outcome.bucketCreated)
         case let delete as DeleteBucket:
             let name = delete.name
-            guard self.buckets[name] != nil else { return .noSuchBucket }
+            guard self.buckets[name] != nil else {
+                return CommandResult(DeleteBucket.Outcome.noSuchBucket)
+            }
             guard self.objects[name, default: [:]].isEmpty,
                 self.older[name, default: [:]].values.allSatisfy(\.isEmpty)
-            else { return .bucketNotEmpty }
+            else { return CommandResult(DeleteBucket.Outcome.bucketNotEmpty) }
             self.buckets[name] = nil
             self.uploads = self.uploads.filter { $0.key.bucket != name }
-            return .bucketDeleted
+            return CommandResult(DeleteBucket.Outcome.bucketDeleted)
         case let set as SetCrossOrigin:
-            return self.buckets[set.bucket] == nil ? .noSuchBucket : .crossOriginSet
+            return self.buckets[set.bucket] == nil
+                ? CommandResult(SetCrossOrigin.Outcome.noSuchBucket)
+                : CommandResult(SetCrossOrigin.Outcome.crossOriginSet)
         case let set as SetVersioning:
-            guard self.buckets[set.bucket] != nil else { return .noSuchBucket }
+            guard self.buckets[set.bucket] != nil else {
+                return CommandResult(SetVersioning.Outcome.noSuchBucket)
+            }
             self.buckets[set.bucket]?.versioning = set.versioning
-            return .versioningSet
+            return CommandResult(SetVersioning.Outcome.versioningSet)
         case let set as SetVersionExpiry:
-            guard self.buckets[set.bucket] != nil else { return .noSuchBucket }
+            guard self.buckets[set.bucket] != nil else {
+                return CommandResult(SetVersionExpiry.Outcome.noSuchBucket)
+            }
             self.buckets[set.bucket]?.versionLifetime = set.lifetime
-            return .versioningSet
+            return CommandResult(SetVersionExpiry.Outcome.versioningSet)
         case let delete as DeleteVersion: return self.delete(delete)
         case let expire as ExpireVersions: return self.expire(expire, at: time)
         case let revoke as RevokeLink:
-            return self.buckets[revoke.bucket] == nil ? .noSuchBucket : .linkRevoked
+            return self.buckets[revoke.bucket] == nil
+                ? CommandResult(RevokeLink.Outcome.noSuchBucket)
+                : CommandResult(RevokeLink.Outcome.linkRevoked)
         case let raise as RaiseLinkEpoch:
-            return self.buckets[raise.bucket] == nil ? .noSuchBucket : .linkEpochRaised(version)
+            return self.buckets[raise.bucket] == nil
+                ? CommandResult(RaiseLinkEpoch.Outcome.noSuchBucket)
+                : CommandResult(RaiseLinkEpoch.Outcome.linkEpochRaised(version))
         case let put as PutObject: return self.put(put, as: version, at: time)
         case let copy as CopyObject: return self.copy(copy, as: version, at: time)
         case let delete as DeleteObject:
-            guard self.buckets[delete.bucket] != nil else { return .noSuchBucket }
+            guard self.buckets[delete.bucket] != nil else {
+                return CommandResult(DeleteObject.Outcome.noSuchBucket)
+            }
             let current = self.objects[delete.bucket]?[delete.key]
             if let refusal = Self.refusal(delete.precondition, current) { return refusal }
             self.supersede(delete.key, in: delete.bucket)
             guard let version = self.versionName(version, in: delete.bucket) else {
-                return .objectDeleted(existed: current != nil)
+                return CommandResult(DeleteObject.Outcome.objectDeleted(existed: current != nil))
             }
             self.older[delete.bucket, default: [:]][delete.key, default: []]
                 .insert(.deleteMarker(version, at: time), at: 0)
-            return .objectHidden(by: version)
+            return CommandResult(DeleteObject.Outcome.objectHidden(by: version))
         case let open as OpenUpload:
-            guard let bucket = self.buckets[open.bucket] else { return .noSuchBucket }
-            guard open.sealedFor == bucket.version else { return .bucketReplaced }
+            guard let bucket = self.buckets[open.bucket] else {
+                return CommandResult(OpenUpload.Outcome.noSuchBucket)
+            }
+            guard open.sealedFor == bucket.version else {
+                return CommandResult(OpenUpload.Outcome.bucketReplaced)
+            }
             let name = UploadName(
                 bucket: open.bucket, id: UploadID(version))
             self.uploads[name] = OpenedUpload(key: open.key, isImplicit: open.isImplicit)
             self.uploadNames.append(name)
-            return .uploadOpened(name.id)
+            return CommandResult(OpenUpload.Outcome.uploadOpened(name.id))
         case let put as PutPart: return self.put(put, at: time)
         case let complete as CompleteUpload:
             return self.complete(complete, as: version, at: time)
         case let abort as AbortUpload:
             return self.uploads.removeValue(forKey: abort.upload) == nil
-                ? .noSuchUpload : .uploadAborted
+                ? CommandResult(AbortUpload.Outcome.noSuchUpload)
+                : CommandResult(AbortUpload.Outcome.uploadAborted)
         default: brokenInvariant("the model knows buckets, objects and uploads")
         }
     }
@@ -144,8 +165,12 @@ struct CatalogModel {
     private mutating func put(
         _ put: PutObject, as version: VersionID, at time: Timestamp
     ) -> CommandResult {
-        guard let bucket = self.buckets[put.bucket] else { return .noSuchBucket }
-        guard put.content.sealedFor == bucket.version else { return .bucketReplaced }
+        guard let bucket = self.buckets[put.bucket] else {
+            return CommandResult(PutObject.Outcome.noSuchBucket)
+        }
+        guard put.content.sealedFor == bucket.version else {
+            return CommandResult(PutObject.Outcome.bucketReplaced)
+        }
         let current = self.objects[put.bucket]?[put.key]
         if let refusal = Self.refusal(put.precondition, current) { return refusal }
         let chunks: [ChunkReference]
@@ -172,7 +197,7 @@ struct CatalogModel {
         let version = self.versionName(version, in: bucket) ?? version
         self.objects[bucket, default: [:]][key] = Object(
             tag: tag, version: version, made: time, content: content)
-        return .stored(version, at: time)
+        return CommandResult(PutObject.Outcome.stored(version, at: time))
     }
 
     /// Returns the ID of a new object version, or `nil` if the bucket is unversioned.
@@ -196,7 +221,9 @@ struct CatalogModel {
     }
 
     private mutating func delete(_ delete: DeleteVersion) -> CommandResult {
-        guard self.buckets[delete.bucket] != nil else { return .noSuchBucket }
+        guard self.buckets[delete.bucket] != nil else {
+            return CommandResult(DeleteVersion.Outcome.noSuchBucket)
+        }
         let current = self.objects[delete.bucket]?[delete.key]
         var older = self.older[delete.bucket]?[delete.key] ?? []
         var wasMarker = false
@@ -210,14 +237,14 @@ struct CatalogModel {
             older.removeFirst()
         }
         self.older[delete.bucket, default: [:]][delete.key] = older
-        return .versionDeleted(wasMarker: wasMarker)
+        return CommandResult(DeleteVersion.Outcome.versionDeleted(wasMarker: wasMarker))
     }
 
     private mutating func expire(
         _ expire: ExpireVersions, at time: Timestamp
     ) -> CommandResult {
         guard let lifetime = self.buckets[expire.bucket]?.versionLifetime else {
-            return .versionsExpired(isDone: true)
+            return CommandResult(ExpireVersions.Outcome.versionsExpired(isDone: true))
         }
         let current = self.objects[expire.bucket]?[expire.key]
         let older = self.older[expire.bucket]?[expire.key] ?? []
@@ -233,16 +260,20 @@ struct CatalogModel {
         }
         let gone = expired.prefix(CatalogLimits.versionsPerExpiry)
         self.older[expire.bucket]?[expire.key]?.removeAll { gone.contains($0.name) }
-        return .versionsExpired(isDone: gone.count < CatalogLimits.versionsPerExpiry)
+        return CommandResult(
+            ExpireVersions.Outcome.versionsExpired(
+                isDone: gone.count < CatalogLimits.versionsPerExpiry))
     }
 
     private mutating func copy(
         _ copy: CopyObject, as version: VersionID, at time: Timestamp
     ) -> CommandResult {
-        guard self.buckets[copy.bucket] != nil else { return .noSuchBucket }
+        guard self.buckets[copy.bucket] != nil else {
+            return CommandResult(CopyObject.Outcome.noSuchBucket)
+        }
         let sources = self.versions(of: copy.source, in: copy.bucket)
         guard let source = sources.first(where: { $0.version == copy.version }) else {
-            return .sourceChanged
+            return CommandResult(CopyObject.Outcome.sourceChanged)
         }
         let current = self.objects[copy.bucket]?[copy.key]
         if let refusal = Self.refusal(copy.precondition, current) { return refusal }
@@ -262,45 +293,58 @@ struct CatalogModel {
 
     private mutating func put(_ put: PutPart, at time: Timestamp) -> CommandResult {
         let name = put.upload
-        guard let bucket = self.buckets[name.bucket] else { return .noSuchBucket }
-        guard let upload = self.uploads[name] else { return .noSuchUpload }
+        guard let bucket = self.buckets[name.bucket] else {
+            return CommandResult(PutPart.Outcome.noSuchBucket)
+        }
+        guard let upload = self.uploads[name] else {
+            return CommandResult(PutPart.Outcome.noSuchUpload)
+        }
         let chunks: [ChunkReference]
         switch put.source {
         case .content(let content):
-            guard content.sealedFor == bucket.version else { return .bucketReplaced }
+            guard content.sealedFor == bucket.version else {
+                return CommandResult(PutPart.Outcome.bucketReplaced)
+            }
             switch self.store(content, in: name.bucket) {
             case .success(let stored): chunks = stored
             case .failure(let refusal): return refusal.result
             }
         case .upload(let id, let revision, _):
             let inner = UploadName(bucket: name.bucket, id: id)
-            guard let part = self.uploads[inner], part.isImplicit else { return .noSuchUpload }
-            guard !upload.isImplicit else { return .malformed }
+            guard let part = self.uploads[inner], part.isImplicit else {
+                return CommandResult(PutPart.Outcome.noSuchUpload)
+            }
+            guard !upload.isImplicit else { return .refused(.malformed) }
             guard part.revision == revision else {
-                return .uploadChanged(revision: part.revision)
+                return CommandResult(PutPart.Outcome.uploadChanged(revision: part.revision))
             }
             chunks = Self.joined(part.parts)
             self.uploads[inner] = nil
         }
         self.uploads[name]?.parts[put.number] = Part(tag: put.etag, chunks: chunks)
         self.uploads[name]?.revision += 1
-        return .partStored(revision: upload.revision + 1, at: time)
+        return CommandResult(PutPart.Outcome.partStored(revision: upload.revision + 1, at: time))
     }
 
     private mutating func complete(
         _ complete: CompleteUpload, as version: VersionID, at time: Timestamp
     ) -> CommandResult {
         let name = complete.upload
-        guard self.buckets[name.bucket] != nil else { return .noSuchBucket }
+        guard self.buckets[name.bucket] != nil else {
+            return CommandResult(CompleteUpload.Outcome.noSuchBucket)
+        }
         guard let upload = self.uploads[name] else {
             guard let done = self.completed[name], done.key == complete.key else {
-                return .noSuchUpload
+                return CommandResult(CompleteUpload.Outcome.noSuchUpload)
             }
-            return .uploadAlreadyCompleted(done.version, at: done.at)
+            return CommandResult(
+                CompleteUpload.Outcome.uploadAlreadyCompleted(done.version, at: done.at))
         }
-        guard upload.key == complete.key else { return .noSuchUpload }
+        guard upload.key == complete.key else {
+            return CommandResult(CompleteUpload.Outcome.noSuchUpload)
+        }
         guard upload.revision == complete.revision else {
-            return .uploadChanged(revision: upload.revision)
+            return CommandResult(CompleteUpload.Outcome.uploadChanged(revision: upload.revision))
         }
         let current = self.objects[name.bucket]?[complete.key]
         if let refusal = Self.refusal(complete.precondition, current) { return refusal }
@@ -335,7 +379,9 @@ struct CatalogModel {
                 // Model tests are too short for a recent chunk to become stale.
                 : known != nil || content.oldestSealed == neverStale
             guard isAllowed else {
-                return .failure(Refusal(result: .chunkMarkedForDeletion(wanted.name)))
+                return .failure(
+                    Refusal(
+                        result: CommandResult(PutPart.Outcome.chunkMarkedForDeletion(wanted.name))))
             }
         }
         for chunk in chunks where self.chunks[slot]?[chunk.name] == nil {
@@ -355,10 +401,12 @@ struct CatalogModel {
     ) -> CommandResult? {
         switch (condition, current) {
         case (.none, _), (.absent, nil), (.present, .some), (.differs, nil): nil
-        case (.absent, .some): .preconditionFailed
-        case (.present, nil), (.matches, nil): .noSuchKey
-        case (.matches(let tag), .some(let object)): object.tag == tag ? nil : .preconditionFailed
-        case (.differs(let tag), .some(let object)): object.tag == tag ? .preconditionFailed : nil
+        case (.absent, .some): CommandResult(CompleteUpload.Outcome.preconditionFailed)
+        case (.present, nil), (.matches, nil): CommandResult(CompleteUpload.Outcome.noSuchKey)
+        case (.matches(let tag), .some(let object)):
+            object.tag == tag ? nil : CommandResult(CompleteUpload.Outcome.preconditionFailed)
+        case (.differs(let tag), .some(let object)):
+            object.tag == tag ? CommandResult(CompleteUpload.Outcome.preconditionFailed) : nil
         }
     }
 

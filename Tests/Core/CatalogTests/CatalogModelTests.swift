@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
@@ -57,11 +57,12 @@ import Wire
 
     /// Checks that the run covered the rare outcomes.
     private func expectAllMet(_ results: [CommandResult]) {
-        #expect(results.contains(.bucketReplaced))
-        #expect(results.contains(.bucketDeleted))
-        #expect(results.contains(.sourceChanged))
-        #expect(results.contains(.uploadAborted))
-        #expect(results.contains(.versionDeleted(wasMarker: true)))
+        #expect(results.contains(CommandResult(PutObject.Outcome.bucketReplaced)))
+        #expect(results.contains(CommandResult(DeleteBucket.Outcome.bucketDeleted)))
+        #expect(results.contains(CommandResult(CopyObject.Outcome.sourceChanged)))
+        #expect(results.contains(CommandResult(AbortUpload.Outcome.uploadAborted)))
+        #expect(
+            results.contains(CommandResult(DeleteVersion.Outcome.versionDeleted(wasMarker: true))))
         #expect(
             results.contains {
                 if case .objectHidden = $0.read(as: DeleteObject.Outcome.self) {
@@ -70,8 +71,8 @@ import Wire
                     false
                 }
             })
-        #expect(results.contains(.noSuchUpload))
-        #expect(results.contains(.malformed), "an implicit upload inside an implicit one")
+        #expect(results.contains(CommandResult(AbortUpload.Outcome.noSuchUpload)))
+        #expect(results.contains(.refused(.malformed)), "an implicit upload inside an implicit one")
         #expect(
             results.contains {
                 if case .uploadChanged = $0.read(as: CompleteUpload.Outcome.self) {

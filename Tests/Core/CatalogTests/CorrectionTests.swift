@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Placement
 import Primitives
@@ -12,10 +11,9 @@ import Testing
         _ group: CatalogGroup, by delta: Int64, asOf: LogIndex? = nil
     ) throws -> CommandResult? {
         try group.apply(
-            operation: .correctReferences(
-                CorrectReferences(
-                    asOf: asOf ?? group.index,
-                    chunks: [.init(key: chunkKey(1), delta: delta, sealedLength: 116)])))
+            operation: CorrectReferences(
+                asOf: asOf ?? group.index,
+                chunks: [.init(key: chunkKey(1), delta: delta, sealedLength: 116)]))
     }
 
     private func lifecycle(_ group: CatalogGroup) throws -> ChunkLifecycle? {
@@ -26,11 +24,15 @@ import Testing
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1)]))
         let audited = group.index
-        #expect(try self.correct(group, by: 2, asOf: audited) == .chunks([.done]))
-        #expect(try self.correct(group, by: 2, asOf: audited) == .chunks([.outdated]))
+        #expect(
+            try self.correct(group, by: 2, asOf: audited)
+                == CommandResult(ChunkOutcome.chunks([.done])))
+        #expect(
+            try self.correct(group, by: 2, asOf: audited)
+                == CommandResult(ChunkOutcome.chunks([.outdated])))
         #expect(try self.lifecycle(group) == .referenced(3))
         // A later audit has seen the first correction.
-        #expect(try self.correct(group, by: -1) == .chunks([.done]))
+        #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.done])))
         #expect(try self.lifecycle(group) == .referenced(2))
     }
 
@@ -46,14 +48,14 @@ import Testing
     @Test func `a chunk corrected to zero references is queued as unreferenced`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1)]))
-        #expect(try self.correct(group, by: -1) == .chunks([.done]))
+        #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.done])))
         #expect(
             try self.lifecycle(group)
                 == .unreferenced(.init(index: group.index, time: group.time)))
         #expect(
             try group.view.oldest(in: .unreferenced, through: group.time, limit: 1)
                 == [chunkKey(1)])
-        #expect(try self.correct(group, by: -1) == .chunks([.outdated]))
+        #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.outdated])))
     }
 
     @Test func `an object can be deleted even if its chunk's count is already zero`() throws {
@@ -64,8 +66,7 @@ import Testing
         group.pass(.seconds(1))
         #expect(try group.send(delete("a")) == .objectDeleted(existed: true))
         #expect(try self.lifecycle(group) == gone)
-        try group.apply(
-            operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1)])))
+        try group.apply(operation: MarkChunksForDeletion(chunks: [chunkKey(1)]))
         let marked = try self.lifecycle(group)
         #expect(try group.send(delete("b")) == .objectDeleted(existed: true))
         #expect(try self.lifecycle(group) == marked)
@@ -87,16 +88,15 @@ import Testing
         #expect(try group.view.head(key("a"), in: photos) == nil)
         // The remaining error is left for the audit to find.
         #expect(try self.lifecycle(group) == .referenced(1))
-        #expect(try self.correct(group, by: -1) == .chunks([.done]))
+        #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.done])))
     }
 
     @Test func `a chunk marked for deletion because of a wrong count is restored`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1)]))
         try self.correct(group, by: -1)
-        try group.apply(
-            operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1)])))
-        #expect(try self.correct(group, by: 1) == .chunks([.done]))
+        try group.apply(operation: MarkChunksForDeletion(chunks: [chunkKey(1)]))
+        #expect(try self.correct(group, by: 1) == CommandResult(ChunkOutcome.chunks([.done])))
         #expect(try self.lifecycle(group) == .referenced(1))
         #expect(try group.view.oldest(in: .markedForDeletion, through: group.time, limit: 1) == [])
     }

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Primitives
 import Testing
@@ -10,8 +9,8 @@ import Wire
         id: "page", origins: ["https://app.example", "https://*.example"], methods: ["GET", "PUT"],
         requestHeaders: ["*"], exposedHeaders: ["ETag"], maxAgeSeconds: 600)
 
-    private static func set(_ rules: [CrossOriginRule]) -> CatalogOperation {
-        .setCrossOrigin(SetCrossOrigin(bucket: photos, rules: rules))
+    private static func set(_ rules: [CrossOriginRule]) -> SetCrossOrigin {
+        SetCrossOrigin(bucket: photos, rules: rules)
     }
 
     @Test func `CORS rules replace earlier ones and are deleted with the bucket`() throws {
@@ -23,16 +22,16 @@ import Wire
         #expect(try group.send(Self.set([other])) == .crossOriginSet)
         #expect(try group.view.bucket(photos)?.crossOrigin == [other])
 
-        try group.send(.deleteBucket(photos))
+        try group.send(DeleteBucket(photos))
         #expect(try group.send(Self.set([other])) == .noSuchBucket)
-        try group.send(.createBucket(create(photos)))
+        try group.send(create(photos))
         #expect(try group.view.bucket(photos)?.crossOrigin == [])
     }
 
     @Test func `revoking links and setting CORS rules don't affect each other`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(Self.set([Self.rule]))
-        try group.send(.raiseLinkEpoch(photos))
+        try group.send(RaiseLinkEpoch(of: photos))
         let links = try group.view.bucket(photos)?.links
         #expect(try group.view.bucket(photos)?.crossOrigin == [Self.rule])
         try group.send(Self.set([]))
@@ -47,7 +46,7 @@ import Wire
         for rules in [[wide], many] {
             #expect(!CrossOriginRule.areWithinLimits(rules))
             #expect(throws: FormatError.self) {
-                try CatalogOperation(decoding: Self.set(rules).encoded)
+                try SetCrossOrigin(decoding: Self.set(rules).encoded)
             }
         }
         #expect(CrossOriginRule.areWithinLimits([Self.rule]))

@@ -1,22 +1,21 @@
 import Catalog
-import CatalogNames
 import Placement
 import Primitives
 import Testing
 import Wire
 
 @Suite struct DeletionFormatTests {
-    static let operations: [CatalogOperation] = [
-        .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1), chunkKey(2)])),
-        .markChunksForDeletion(MarkChunksForDeletion(holder: NodeID(4), chunks: [chunkKey(1)])),
-        .authorizeDeletions(
+    static let operations: [AnyCommand] = [
+        AnyCommand(MarkChunksForDeletion(chunks: [chunkKey(1), chunkKey(2)])),
+        AnyCommand(MarkChunksForDeletion(holder: NodeID(4), chunks: [chunkKey(1)])),
+        AnyCommand(
             AuthorizeDeletions(
                 grace: .seconds(21_600),
                 chunks: [.init(key: chunkKey(1), homes: [NodeID(1), NodeID(2)])])),
-        .confirmDeletions(ConfirmDeletions(node: NodeID(4), chunks: [chunkKey(1)])),
-        .forgetChunks([chunkKey(1)]),
-        .reportBadCopy(ReportBadCopy(chunk: chunkKey(1), node: NodeID(2))),
-        .correctReferences(
+        AnyCommand(ConfirmDeletions(node: NodeID(4), chunks: [chunkKey(1)])),
+        AnyCommand(ForgetChunks([chunkKey(1)])),
+        AnyCommand(ReportBadCopy(chunk: chunkKey(1), node: NodeID(2))),
+        AnyCommand(
             CorrectReferences(
                 asOf: LogIndex(5),
                 chunks: [.init(key: chunkKey(1), delta: -2, sealedLength: 116)])),

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
@@ -41,31 +41,31 @@ import Testing
 
     private func sweeping(
         _ source: inout RandomOperations, _ group: CatalogGroup
-    ) throws -> CatalogOperation {
+    ) throws -> AnyCommand {
         let chunks = self.anyChunks(&source)
         switch source.number(0...9) {
-        case 0, 1: return .markChunksForDeletion(MarkChunksForDeletion(chunks: chunks))
+        case 0, 1: return AnyCommand(MarkChunksForDeletion(chunks: chunks))
         case 2:
             let old = try group.view.oldest(in: .unreferenced, through: group.time, limit: 3)
-            return .markChunksForDeletion(MarkChunksForDeletion(chunks: old))
+            return AnyCommand(MarkChunksForDeletion(chunks: old))
         case 3:
             let holder = source.one(of: Self.nodes)
-            return .markChunksForDeletion(MarkChunksForDeletion(holder: holder, chunks: chunks))
+            return AnyCommand(MarkChunksForDeletion(holder: holder, chunks: chunks))
         case 4, 5:
             let due = try group.view.oldest(in: .markedForDeletion, through: group.time, limit: 5)
-            return .authorizeDeletions(
+            return AnyCommand(
                 AuthorizeDeletions(
                     grace: Self.grace,
                     chunks: (due + chunks).map { .init(key: $0, homes: self.homes(of: $0)) }))
         case 6:
-            return .confirmDeletions(
-                ConfirmDeletions(node: source.one(of: Self.nodes), chunks: chunks))
-        case 7: return .forgetChunks(chunks)
+            return AnyCommand(ConfirmDeletions(node: source.one(of: Self.nodes), chunks: chunks))
+        case 7: return AnyCommand(ForgetChunks(chunks))
         case 8:
-            return .reportBadCopy(ReportBadCopy(chunk: chunks[0], node: source.one(of: Self.nodes)))
+            return AnyCommand(ReportBadCopy(chunk: chunks[0], node: source.one(of: Self.nodes)))
         default:
             let unreferenced = try group.view.unreferencedManifests(before: group.time, limit: 1)
-            return unreferenced.first.map { .sweepManifest($0) } ?? .forgetChunks(chunks)
+            return unreferenced.first.map { AnyCommand(SweepManifest($0)) }
+                ?? AnyCommand(ForgetChunks(chunks))
         }
     }
 
@@ -75,16 +75,16 @@ import Testing
     ) throws {
         for node in Self.nodes where source.once(in: 3) {
             let list = ListDeletions(node: node, after: nil, limit: 100, isDiskFull: false)
-            guard let page = try group.view.answer(.deletions(list)).found(by: DeletionsQuery.self)
+            guard
+                let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+                    by: DeletionsQuery.self)
             else {
                 continue
             }
             for key in page.chunks { deleted.insert(key) }
             // A store sometimes crashes before it confirms.
             guard !page.chunks.isEmpty, !source.once(in: 4) else { continue }
-            try group.apply(
-                operation: .confirmDeletions(
-                    ConfirmDeletions(node: node, chunks: page.chunks.items)))
+            try group.apply(operation: ConfirmDeletions(node: node, chunks: page.chunks.items))
         }
     }
 
@@ -142,7 +142,9 @@ import Testing
         }
         for node in Self.nodes {
             let list = ListDeletions(node: node, after: nil, limit: 1_000, isDiskFull: false)
-            guard let page = try group.view.answer(.deletions(list)).found(by: DeletionsQuery.self)
+            guard
+                let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+                    by: DeletionsQuery.self)
             else {
                 Issue.record("no page")
                 return

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Placement
 import Primitives
@@ -9,18 +8,19 @@ import Testing
     private static let homes = [NodeID(1), NodeID(2), NodeID(3)]
     private static let grace: Duration = .seconds(100)
 
-    private static func mark(_ counter: UInt64, heldBy holder: NodeID? = nil) -> CatalogOperation {
-        .markChunksForDeletion(MarkChunksForDeletion(holder: holder, chunks: [chunkKey(counter)]))
+    private static func mark(_ counter: UInt64, heldBy holder: NodeID? = nil)
+        -> MarkChunksForDeletion
+    {
+        MarkChunksForDeletion(holder: holder, chunks: [chunkKey(counter)])
     }
 
-    private static func authorize(_ counter: UInt64) -> CatalogOperation {
-        .authorizeDeletions(
-            AuthorizeDeletions(
-                grace: Self.grace, chunks: [.init(key: chunkKey(counter), homes: Self.homes)]))
+    private static func authorize(_ counter: UInt64) -> AuthorizeDeletions {
+        AuthorizeDeletions(
+            grace: Self.grace, chunks: [.init(key: chunkKey(counter), homes: Self.homes)])
     }
 
-    private static func confirm(_ counter: UInt64, by node: NodeID) -> CatalogOperation {
-        .confirmDeletions(ConfirmDeletions(node: node, chunks: [chunkKey(counter)]))
+    private static func confirm(_ counter: UInt64, by node: NodeID) -> ConfirmDeletions {
+        ConfirmDeletions(node: node, chunks: [chunkKey(counter)])
     }
 
     /// The lifecycle stage to which a test advances chunk 1, which is stored on node 5.
@@ -55,12 +55,12 @@ import Testing
         let group = try Self.group(.marked)
         let marked = try self.lifecycle(group)
         group.pass(Self.grace)
-        try group.apply(operation: AnyCommand(SetBackupLease(.acquire, holder: 1)))
+        try group.apply(operation: SetBackupLease(.acquire, holder: 1))
         #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.tooEarly]))
         #expect(try self.lifecycle(group) == marked)
 
         if isReleased {
-            try group.apply(operation: AnyCommand(SetBackupLease(.release, holder: 1)))
+            try group.apply(operation: SetBackupLease(.release, holder: 1))
         } else {
             group.pass(BackupLease.lifetime)
         }
@@ -73,7 +73,9 @@ import Testing
 
     private func deletions(_ node: NodeID, _ group: CatalogGroup) throws -> [ChunkKey] {
         let list = ListDeletions(node: node, after: nil, limit: 10, isDiskFull: false)
-        guard let page = try group.view.answer(.deletions(list)).found(by: DeletionsQuery.self)
+        guard
+            let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+                by: DeletionsQuery.self)
         else {
             Issue.record("no page")
             return []
@@ -109,21 +111,20 @@ import Testing
         stage: String, command: String, verdict: ChunkVerdict
     ) throws {
         let group = try Self.group(unwrap(Stage(rawValue: stage)))
-        let operation: CatalogOperation =
+        let operation: any Command =
             switch command {
             case "mark": Self.mark(1)
             case "orphan": Self.mark(1, heldBy: NodeID(6))
             case "authorize": Self.authorize(1)
             case "confirm": Self.confirm(1, by: NodeID(1))
-            case "forget": .forgetChunks([chunkKey(1)])
-            case "report": .reportBadCopy(ReportBadCopy(chunk: chunkKey(1), node: NodeID(1)))
+            case "forget": ForgetChunks([chunkKey(1)])
+            case "report": ReportBadCopy(chunk: chunkKey(1), node: NodeID(1))
             default:
-                .correctReferences(
-                    CorrectReferences(
-                        asOf: group.index,
-                        chunks: [.init(key: chunkKey(1), delta: 1, sealedLength: 116)]))
+                CorrectReferences(
+                    asOf: group.index,
+                    chunks: [.init(key: chunkKey(1), delta: 1, sealedLength: 116)])
             }
-        #expect(try group.apply(operation: operation) == .chunks([verdict]))
+        #expect(try group.verdicts(of: operation) == [verdict])
     }
 
     @Test(arguments: ["absent", "referenced", "unreferenced", "marked", "authorized", "deleted"])
@@ -135,11 +136,14 @@ import Testing
         if ["absent", "referenced", "unreferenced"].contains(stage) {
             #expect(
                 result
-                    == .stored(
-                        unwrap(try group.view.head(key("b"), in: photos)).version, at: group.time))
+                    == CommandResult(
+                        CopyObject.Outcome.stored(
+                            unwrap(try group.view.head(key("b"), in: photos)).version,
+                            at: group.time)))
             #expect(try self.lifecycle(group) == .referenced(stage == "referenced" ? 2 : 1))
         } else {
-            #expect(result == .chunkMarkedForDeletion(chunk(1).name))
+            #expect(
+                result == CommandResult(PutObject.Outcome.chunkMarkedForDeletion(chunk(1).name)))
             // The whole command is refused: the other chunk has no row either.
             #expect(try self.lifecycle(group) == before)
             #expect(try group.view.chunk(chunk(2).name, in: photos.slot) == nil)
@@ -173,11 +177,11 @@ import Testing
         #expect(try self.lifecycle(group) == .deleted(at: group.time))
 
         group.pass(.seconds(86_399))
-        #expect(try group.apply(operation: .forgetChunks([chunkKey(1)])) == .chunks([.tooEarly]))
+        #expect(try group.apply(operation: ForgetChunks([chunkKey(1)])) == .chunks([.tooEarly]))
         group.pass(.seconds(1))
         let due = try group.view.oldest(in: .deleted, through: group.time, limit: 10)
         #expect(due == [chunkKey(1)])
-        #expect(try group.apply(operation: .forgetChunks(due)) == .chunks([.done]))
+        #expect(try group.apply(operation: ForgetChunks(due)) == .chunks([.done]))
         #expect(try self.lifecycle(group) == nil)
         for queue in ChunkQueue.allCases {
             #expect(try group.view.oldest(in: queue, through: group.time, limit: 1) == [])
@@ -237,7 +241,8 @@ import Testing
         #expect(
             try group.send(both)
                 == (isNew
-                    ? .stored(version, at: group.time) : .chunkMarkedForDeletion(chunk(2).name)))
+                    ? CommandResult(CopyObject.Outcome.stored(version, at: group.time))
+                    : CommandResult(PutObject.Outcome.chunkMarkedForDeletion(chunk(2).name))))
         // A chunk that has a row is accepted at any age.
         let known = put("again", chunks: [chunk(1)], oldestSealed: sealed)
         let next = VersionID(index: group.index.next, ordinal: 0)
@@ -250,7 +255,7 @@ import Testing
     ) throws {
         let group = try CatalogGroup.withBucket()
         let result = try group.send(put("a", chunks: [chunk(1)], oldestSealed: sealed))
-        #expect(result == .chunkMarkedForDeletion(chunk(1).name))
+        #expect(result == CommandResult(PutObject.Outcome.chunkMarkedForDeletion(chunk(1).name)))
     }
 
     @Test
@@ -295,20 +300,20 @@ import Testing
 
     @Test func `only a slot's owner changes its chunks`() throws {
         let group = try Self.group(.authorized)
-        try group.apply(
-            operation: .releaseSlots(ReleaseSlots(slots: photosSlots, epoch: Epoch(2))))
-        for operation in [
+        try group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
+        for operation: any Command in [
             Self.mark(1), Self.mark(2, heldBy: NodeID(1)), Self.authorize(1),
-            Self.confirm(1, by: NodeID(1)), .forgetChunks([chunkKey(1)]),
+            Self.confirm(1, by: NodeID(1)), ForgetChunks([chunkKey(1)]),
         ] {
-            #expect(try group.apply(operation: operation) == .chunks([.slotNotOwned]))
+            #expect(try group.verdicts(of: operation) == [.slotNotOwned])
         }
         #expect(
-            try group.apply(
-                operation: .reportBadCopy(ReportBadCopy(chunk: chunkKey(1), node: NodeID(1))))
-                == .slotNotOwned(Epoch(2)))
+            try group.apply(operation: ReportBadCopy(chunk: chunkKey(1), node: NodeID(1)))
+                == .refused(.slotNotOwned(Epoch(2))))
         #expect(try self.deletions(NodeID(1), group) == [])
-        #expect(try group.view.answer(.chunkStates([chunkKey(1)])) == .chunkStates([.slotNotOwned]))
+        #expect(
+            try group.view.answer(AnyQuery(ChunkStatesQuery([chunkKey(1)])))
+                == .found(AnyAnswer([.slotNotOwned], to: ChunkStatesQuery.self)))
     }
 
     @Test func `each chunk in a command gets its own verdict`() throws {
@@ -317,17 +322,16 @@ import Testing
         let foreign = ChunkKey(slot: Slot(rawValue: photos.slot.rawValue &+ 1), name: chunk(3).name)
         let keys = [foreign, chunkKey(2), chunkKey(1), chunkKey(4)]
         #expect(
-            try group.apply(operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: keys)))
+            try group.apply(operation: MarkChunksForDeletion(chunks: keys))
                 == .chunks([.slotNotOwned, .referenced, .done, .absent]))
         group.pass(Self.grace)
         #expect(
             try group.apply(
-                operation: .authorizeDeletions(
-                    AuthorizeDeletions(
-                        grace: Self.grace,
-                        chunks: keys.enumerated().map {
-                            .init(key: $1, homes: [NodeID(UInt32($0 + 10))])
-                        })))
+                operation: AuthorizeDeletions(
+                    grace: Self.grace,
+                    chunks: keys.enumerated().map {
+                        .init(key: $1, homes: [NodeID(UInt32($0 + 10))])
+                    }))
                 == .chunks([.slotNotOwned, .notMarked, .done, .absent]))
         #expect(try self.deletions(NodeID(12), group) == [chunkKey(1)])
     }
@@ -335,19 +339,18 @@ import Testing
     @Test func `a node's deletions are listed in pages`() throws {
         let group = try CatalogGroup.withBucket()
         let keys = (1...5).map { chunkKey($0) }
-        try group.apply(
-            operation: .markChunksForDeletion(
-                MarkChunksForDeletion(holder: NodeID(1), chunks: keys)))
+        try group.apply(operation: MarkChunksForDeletion(holder: NodeID(1), chunks: keys))
         group.pass(Self.grace)
         try group.apply(
-            operation: .authorizeDeletions(
-                AuthorizeDeletions(
-                    grace: Self.grace, chunks: keys.map { .init(key: $0, homes: [NodeID(1)]) })))
+            operation: AuthorizeDeletions(
+                grace: Self.grace, chunks: keys.map { .init(key: $0, homes: [NodeID(1)]) }))
         var pages: [[ChunkKey]] = []
         var after: ChunkKey?
         repeat {
             let list = ListDeletions(node: NodeID(1), after: after, limit: 2, isDiskFull: false)
-            guard let page = try group.view.answer(.deletions(list)).found(by: DeletionsQuery.self)
+            guard
+                let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+                    by: DeletionsQuery.self)
             else { break }
             pages.append(page.chunks.items)
             after = page.chunks.next

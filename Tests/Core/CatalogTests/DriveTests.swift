@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
@@ -14,7 +14,7 @@ import Wire
         let note = try world.change(world.put(path("work/note.txt"), createsParents: true))
         func rename(_ old: String, _ new: String) throws -> Int {
             let command = world.move(path(old), to: path(new))
-            return try world.group.apply([world.group.command(AnyCommand(command))])
+            return try world.group.apply([world.group.command(command)])
                 .batch.changes.count
         }
         let few = try rename("work", "play")
@@ -172,9 +172,8 @@ import Wire
         let bucket = world.drive
         let sealedFor = unwrap(try world.group.view.bucket(bucket)).version
         #expect(try world.group.send(put("a", in: bucket, sealedFor: sealedFor)) == .noSuchBucket)
-        #expect(try world.group.send(.deleteBucket(bucket)) == .noSuchBucket)
-        #expect(
-            try world.group.send(.createBucket(create(bucket, owner: ada.owner))) == .bucketTaken)
+        #expect(try world.group.send(DeleteBucket(bucket)) == .noSuchBucket)
+        #expect(try world.group.send(create(bucket, owner: ada.owner)) == .bucketTaken)
         #expect(
             try world.ask(ObjectQuery(key("2"), in: bucket, withManifest: true)) == .absent)
     }

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Placement
 import Primitives
 import Testing
@@ -31,12 +30,12 @@ import Testing
 
     init() throws {
         let bootstrap = try SystemTests.bootstrap()
-        try self.group.apply(operation: .bootstrap(bootstrap))
+        try self.group.apply(operation: bootstrap)
         self.founders = bootstrap.nodes
     }
 
     private func invite(_ offer: JoinOffer) throws -> NodeID {
-        let result = try self.group.apply(operation: AnyCommand(CreateJoinToken(offer)))
+        let result = try self.group.apply(operation: CreateJoinToken(offer))
         switch try unwrap(result).outcome(of: CreateJoinToken.self) {
         case .joinTokenCreated(let node): return node
         }
@@ -45,7 +44,7 @@ import Testing
     private func enrolls(_ node: NodeID, key: UInt8, secret: UInt8?) throws -> Bool {
         let command = EnrollNode(
             node: node, key: Self.hash(key), secret: secret.map(Self.hash), address: "new:9201")
-        return try self.group.apply(operation: AnyCommand(command))
+        return try self.group.apply(operation: command)
             == .init(EnrollNode.Outcome.nodeEnrolled)
     }
 
@@ -79,7 +78,7 @@ import Testing
         #expect(try self.enrolls(founder.id, key: 7, secret: nil))
         #expect(try !self.enrolls(founder.id, key: 8, secret: nil))
         #expect(try self.group.view.nodes() == self.founders)
-        try self.group.apply(operation: .registerNode(founder.with(.removed)))
+        try self.group.apply(operation: RegisterNode(founder.with(.removed)))
         #expect(try !self.enrolls(founder.id, key: 7, secret: nil))
     }
 }

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Primitives
 import Testing
@@ -73,8 +73,7 @@ import Wire
 
     @Test func `adopting all slots fits into one entry`() throws {
         let all = SlotRange(first: Slot(rawValue: 0), last: Slot(rawValue: .max))
-        let result = try CatalogGroup().apply(
-            operation: .adoptSlots(AdoptSlots(slots: all, epoch: Epoch(1))))
+        let result = try CatalogGroup().apply(operation: AdoptSlots(slots: all, epoch: Epoch(1)))
         #expect(result?.read(as: AdoptSlots.Outcome.self) != nil)
     }
 

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Primitives
 import Testing
 import Wire
@@ -53,7 +52,7 @@ import Wire
     @Test func `the samples cover every query`() {
         let tags = (0...UInt8.max).filter { tag in
             do throws(FormatError) {
-                _ = try CatalogQuery(decoding: [tag])
+                _ = try AnyQuery(decoding: [tag])
                 return true
             } catch {
                 if case .invalid("query", _) = error { return false }

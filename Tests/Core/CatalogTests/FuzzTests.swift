@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import Foundation
 import OrderedStorage
 import Primitives
@@ -31,7 +31,7 @@ import Wire
         let world = try Self.populatedWorld()
         let system = CatalogGroup(.system)
         try system.open(client)
-        try system.send(.bootstrap(try SystemTests.bootstrap()))
+        try system.send(try SystemTests.bootstrap())
         var fuzzer = try DriveFuzzer(world, seed: seed)
         for _ in 0..<20 { try fuzzer.step() }
 
@@ -50,10 +50,9 @@ import Wire
     private static func populatedWorld() throws -> DriveWorld {
         let group = try CatalogGroup.withBucket()
         try group.send(
-            .openUpload(
-                OpenUpload(
-                    bucket: photos, key: key("u"), sealedFor: photosVersion,
-                    attributes: ObjectAttributes())))
+            OpenUpload(
+                bucket: photos, key: key("u"), sealedFor: photosVersion,
+                attributes: ObjectAttributes()))
         try group.own(Set(try CatalogFormatTests.operations().compactMap(\.slot)).sorted())
         return try DriveWorld(group)
     }

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Primitives
 import Testing
 
@@ -115,11 +114,11 @@ extension DriveWorld {
         let (group, key, store) = (try CatalogGroup.withBucket(), chunkKey(1), NodeID(1))
         _ = try group.decide(MarkChunksForDeletion(holder: store, chunks: [key]))
         let authorize = AuthorizeDeletions(grace: day, chunks: [.init(key: key, homes: [store])])
-        for command in [AnyCommand(authorize), .forgetChunks([key])] {
+        for command: any Command in [authorize, ForgetChunks([key])] {
             group.jump(day * 400)
-            #expect(try group.apply(operation: command) == .chunks([.tooEarly]))
+            #expect(try group.verdicts(of: command) == [.tooEarly])
             group.pass(day)
-            #expect(try group.apply(operation: command) == .chunks([.done]))
+            #expect(try group.verdicts(of: command) == [.done])
             _ = try group.decide(ConfirmDeletions(node: store, chunks: [key]))
         }
     }

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Placement
 import Primitives
@@ -77,8 +76,7 @@ struct LargestRows {
 
     private func send(_ commands: [some Command]) throws {
         for start in stride(from: 0, to: commands.count, by: 50) {
-            try self.group.apply(
-                commands[start...].prefix(50).map { self.group.command(AnyCommand($0)) })
+            try self.group.apply(commands[start...].prefix(50).map { self.group.command($0) })
         }
     }
 
@@ -197,7 +195,7 @@ struct LargestRows {
         let content = ObjectContent(
             .chunks(chunks), placedBy: LayoutVersion(1), sealedFor: version,
             oldestSealed: neverStale)
-        try self.group.apply(operation: .followLayout(FollowLayout(layout: LayoutVersion(1))))
+        try self.group.apply(operation: FollowLayout(layout: LayoutVersion(1)))
         let put = PutObject(
             bucket: photos, key: longKey, size: size, etag: Self.etag, sha256: Self.bytes(32),
             checksums: Self.checksums, attributes: attributes, content: content)
@@ -221,8 +219,7 @@ struct LargestRows {
             PlacedChunk(key: chunkKey(2), homes: Array(holders.prefix(3))),
         ]
         try self.group.apply(
-            operation: .placeChunks(
-                PlaceChunks(layout: LayoutVersion(1), uncounted: [], chunks: placed)))
+            operation: PlaceChunks(layout: LayoutVersion(1), uncounted: [], chunks: placed))
         try self.world.send(
             RevokeLink(bucket: photos, link: RevokedLink(expirySeconds: 1 << 30, number: 1)))
         let rule = CrossOriginRule(
@@ -234,7 +231,7 @@ struct LargestRows {
     }
 
     private func addSystemRows() throws {
-        try self.system.apply(operation: .bootstrap(try SystemTests.bootstrap()))
+        try self.system.apply(operation: try SystemTests.bootstrap())
         let site = CacheSite(
             url: Self.text(CacheSite.urlLimitBytes),
             networks: Array(
@@ -243,7 +240,7 @@ struct LargestRows {
             descriptor: NodeDescriptor(
                 id: NodeID(6), zone: Self.text(NodeDescriptor.zoneLimitBytes)),
             address: Self.text(CatalogLimits.addressBytes), roles: .cache, cacheSite: site)
-        #expect(try self.system.apply(operation: .registerNode(node)) == .nodeRegistered)
+        #expect(try self.system.apply(operation: RegisterNode(node)) == .nodeRegistered)
         let prefix = Self.text(63) + "/" + Self.text(CatalogLimits.objectKeyBytes.upperBound)
         let key = LinkKey(
             id: Self.text(CatalogLimits.linkKeyIDBytes.upperBound), algorithm: .rsa,
@@ -252,7 +249,7 @@ struct LargestRows {
                 owner: alice,
                 prefixes: Array(repeating: prefix, count: CatalogLimits.linkKeyPrefixes),
                 onlySHA256: true))
-        #expect(try self.system.apply(operation: .addLinkKey(key)) == .linkKeyAdded)
+        #expect(try self.system.apply(operation: AddLinkKey(key)) == .linkKeyAdded)
     }
 }
 

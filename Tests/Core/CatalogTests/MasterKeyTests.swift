@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Primitives
 import Testing
@@ -18,8 +17,8 @@ import Wire
         [1] + key.bytes + [secret]
     }
 
-    private static func create(_ name: BucketName, _ envelope: [UInt8]) -> CatalogOperation {
-        .createBucket(CreateBucket(name: name, owner: alice, wrappedKey: envelope))
+    private static func create(_ name: BucketName, _ envelope: [UInt8]) -> CreateBucket {
+        CreateBucket(name: name, owner: alice, wrappedKey: envelope)
     }
 
     private static func key(_ id: String, _ envelope: [UInt8]) -> AccessKey {
@@ -34,7 +33,7 @@ import Wire
         try group.open(client)
         let create = Self.create(photos, Self.envelope(Self.old, 1))
         #expect(try group.send(create) == .bucketCreated)
-        #expect(try group.apply(operation: .createAccessKey(key)) == .accessKeyCreated)
+        #expect(try group.apply(operation: CreateAccessKey(key)) == .accessKeyCreated)
         return group
     }
 
@@ -42,8 +41,8 @@ import Wire
 
     private func choose(
         _ key: MasterKeyID, _ generation: UInt64, former: [MasterKeyID]
-    ) -> CatalogOperation {
-        .setWrappingKey(SetWrappingKey(generation: generation, key: key, former: former))
+    ) -> SetWrappingKey {
+        SetWrappingKey(generation: generation, key: key, former: former)
     }
 
     private func counts(_ group: CatalogGroup) throws -> [UInt64] {
@@ -56,15 +55,15 @@ import Wire
         #expect(try self.counts(group) == [2, 0, 0])
         // Duplicates and refusals don't change the counts.
         let key = Self.key("AKID", Self.envelope(Self.old, 2))
-        #expect(try group.apply(operation: .createAccessKey(key)) == .accessKeyCreated)
+        #expect(try group.apply(operation: CreateAccessKey(key)) == .accessKeyCreated)
         let taken = Self.key("AKID", Self.envelope(Self.new, 2))
-        #expect(try group.apply(operation: .createAccessKey(taken)) == .accessKeyTaken)
+        #expect(try group.apply(operation: CreateAccessKey(taken)) == .accessKeyTaken)
         #expect(
             try group.send(Self.create(photos, Self.envelope(Self.new, 1))) == .bucketAlreadyOwned)
         #expect(try self.counts(group) == [2, 0, 0])
-        #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
-        #expect(try group.send(.deleteAccessKey(key.id)) == .accessKeyDeleted)
-        #expect(try group.send(.deleteAccessKey(key.id)) == .accessKeyDeleted)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
+        #expect(try group.send(DeleteAccessKey(key.id)) == .accessKeyDeleted)
+        #expect(try group.send(DeleteAccessKey(key.id)) == .accessKeyDeleted)
         #expect(try group.view.masterKeys() == MasterKeys())
     }
 
@@ -77,7 +76,7 @@ import Wire
         #expect(try group.send(late) == .wrongMasterKey)
         #expect(
             try group.apply(
-                operation: .createAccessKey(Self.key("AKIE", Self.envelope(Self.old, 3))))
+                operation: CreateAccessKey(Self.key("AKIE", Self.envelope(Self.old, 3))))
                 == .wrongMasterKey)
         #expect(try group.view.bucket(self.otherBucket) == nil)
         // A newer key from group 0 is accepted even before this group has heard of it.
@@ -121,7 +120,7 @@ import Wire
         let id = accessKeyID("AKID")
         #expect(
             try group.apply(
-                operation: .rewrapSecrets([
+                operation: RewrapSecrets([
                     rewrap(.bucket(photos), 9, by: Self.new),
                     rewrap(.bucket(photos), 1, by: Self.other),
                     rewrap(.bucket(self.otherBucket), 1, by: Self.new),
@@ -130,7 +129,7 @@ import Wire
                     rewrap(.accessKey(id), 1, by: Self.new),
                 ])) == .secretsRewrapped(count: 0))
         #expect(try group.view.bucket(photos) == before)
-        let sound = CatalogOperation.rewrapSecrets([
+        let sound = RewrapSecrets([
             rewrap(.bucket(photos), 1, by: Self.new), rewrap(.accessKey(id), 2, by: Self.new),
             rewrap(.bucket(photos), 1, by: Self.new),
         ])
@@ -152,44 +151,41 @@ import Wire
             id: "1", algorithm: .ed25519, publicKey: [3],
             wrappedPrivateKey: Self.envelope(Self.old, 2))
         try group.apply(
-            operation: .bootstrap(
-                Bootstrap(
-                    cluster: bootstrap.cluster, firstAccessKey: first, linkKey: link,
-                    nodes: bootstrap.nodes, layout: bootstrap.layout,
-                    groupTable: bootstrap.groupTable)))
+            operation: Bootstrap(
+                cluster: bootstrap.cluster, firstAccessKey: first, linkKey: link,
+                nodes: bootstrap.nodes, layout: bootstrap.layout,
+                groupTable: bootstrap.groupTable))
         var keys = try group.view.masterKeys()
         #expect(keys.wrapping == Self.old && keys.secretCount(under: Self.old) == 2)
         let version = bootstrap.groupTable.version
-        let retire = CatalogOperation.retireMasterKey(
-            RetireMasterKey(key: Self.old, tableVersion: version))
+        let retire = RetireMasterKey(key: Self.old, tableVersion: version)
         #expect(try group.apply(operation: retire) == .masterKeyNeeded)
 
         #expect(
-            try group.apply(operation: .setWrappingKey(keys.rotation(to: Self.new)))
+            try group.apply(operation: keys.rotation(to: Self.new))
                 == .wrappingKeySet(generation: 1))
         #expect(try group.apply(operation: retire) == .masterKeyNeeded)
-        #expect(try group.apply(operation: .finishBootstrap) == .bootstrapFinished)
+        #expect(try group.apply(operation: FinishBootstrap()) == .bootstrapFinished)
         #expect(try group.apply(operation: retire) == .masterKeyNeeded, "the link key is left")
         #expect(
             try group.apply(
-                operation: .rewrapSecrets([
+                operation: RewrapSecrets([
                     RewrappedSecret(
                         place: .linkKey("1"), old: link.wrappedPrivateKey,
                         new: Self.envelope(Self.new, 7))
                 ])) == .secretsRewrapped(count: 1))
         let older = RetireMasterKey(key: Self.old, tableVersion: version - 1)
-        #expect(try group.apply(operation: .retireMasterKey(older)) == .masterKeyNeeded)
+        #expect(try group.apply(operation: older) == .masterKeyNeeded)
         for _ in 0..<2 {
             #expect(try group.apply(operation: retire) == .masterKeyRetired)
         }
         keys = try group.view.masterKeys()
         #expect(keys.former == [] && keys.retired == [Self.old])
         #expect(
-            try group.apply(operation: .setWrappingKey(keys.rotation(to: Self.old)))
+            try group.apply(operation: keys.rotation(to: Self.old))
                 == .wrappingKeyKept(generation: 1))
-        #expect(
-            try group.apply(operation: .addLinkKey(first.asLinkKey)) == .wrongMasterKey)
-        #expect(try CatalogGroup().apply(operation: retire) == .wrongGroup)
+        #expect(try group.apply(operation: AddLinkKey(first.asLinkKey)) == .wrongMasterKey)
+        #expect(try CatalogGroup().apply(operation: retire) == .refused(.wrongGroup))
     }
 
     @Test(arguments: [1, 2, 3, 100])
@@ -233,9 +229,9 @@ import Wire
             switch Int.random(in: 0..<6, using: &random) {
             case 0...1:
                 let key = Self.key("AK\(number)", Self.envelope(under, secret))
-                try group.apply(operation: .createAccessKey(key))
+                try group.apply(operation: CreateAccessKey(key))
             case 2:
-                _ = try group.send(.deleteAccessKey(accessKeyID("AK\(number)")))
+                _ = try group.send(DeleteAccessKey(accessKeyID("AK\(number)")))
             case 3 where step % 10 == 0:
                 let next = Self.masterKey(UInt8.random(in: 10...14, using: &random))
                 let choice = self.choose(next, generation + 1, former: former + [wrapping])
@@ -247,7 +243,7 @@ import Wire
             default:
                 let page = try group.view.secrets(notUnder: wrapping, from: nil, rows: 3)
                 try group.apply(
-                    operation: .rewrapSecrets(
+                    operation: RewrapSecrets(
                         page.items.map {
                             RewrappedSecret(
                                 place: $0.place, old: $0.envelope,

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
@@ -18,18 +18,26 @@ import Wire
     static let conditions = [
         Condition(exists: false, condition: .none, refusal: nil),
         Condition(exists: false, condition: .absent, refusal: nil),
-        Condition(exists: false, condition: .present, refusal: .noSuchKey),
-        Condition(exists: false, condition: .matches(tag("tag-1")), refusal: .noSuchKey),
+        Condition(
+            exists: false, condition: .present, refusal: CommandResult(CopyObject.Outcome.noSuchKey)
+        ),
+        Condition(
+            exists: false, condition: .matches(tag("tag-1")),
+            refusal: CommandResult(CopyObject.Outcome.noSuchKey)),
         Condition(exists: true, condition: .none, refusal: nil),
-        Condition(exists: true, condition: .absent, refusal: .preconditionFailed),
+        Condition(
+            exists: true, condition: .absent,
+            refusal: CommandResult(CopyObject.Outcome.preconditionFailed)),
         Condition(exists: true, condition: .present, refusal: nil),
         Condition(exists: true, condition: .matches(tag("tag-1")), refusal: nil),
-        Condition(exists: true, condition: .matches(tag("tag-2")), refusal: .preconditionFailed),
+        Condition(
+            exists: true, condition: .matches(tag("tag-2")),
+            refusal: CommandResult(CopyObject.Outcome.preconditionFailed)),
     ]
 
     @Test(arguments: conditions)
     func `a precondition is evaluated against the current version`(_ row: Condition) throws {
-        for operation in [
+        for operation: any Command in [
             put("a", tag: "tag-3", if: row.condition), delete("a", if: row.condition),
         ] {
             let group = try CatalogGroup.withBucket()
@@ -40,10 +48,14 @@ import Wire
                 #expect(result == refusal)
                 #expect(try group.view.head(key("a"), in: photos) == before)
             } else {
-                #expect(result != .noSuchKey && result != .preconditionFailed)
+                #expect(
+                    result != CommandResult(CopyObject.Outcome.noSuchKey)
+                        && result != CommandResult(CopyObject.Outcome.preconditionFailed))
                 #expect(
                     try group.view.head(key("a"), in: photos) != before
-                        || result == .objectDeleted(existed: false))
+                        || result
+                            == CommandResult(DeleteObject.Outcome.objectDeleted(existed: false))
+                )
             }
         }
     }
@@ -52,7 +64,10 @@ import Wire
         let group = try CatalogGroup.withBucket()
         let commands = (0..<5).map { group.command(put("lock", tag: "t\($0)", if: .absent)) }
         let results = try group.apply(commands).results
-        #expect(results.dropFirst().allSatisfy { $0 == .preconditionFailed })
+        #expect(
+            results.dropFirst().allSatisfy {
+                $0 == CommandResult(CopyObject.Outcome.preconditionFailed)
+            })
         #expect(try group.view.head(key("lock"), in: photos)?.etag == tag("t0"))
     }
 
@@ -69,9 +84,9 @@ import Wire
             content: ObjectContent(
                 .inline(name: ChunkName(high: 1, low: 2), sealed: [9, 9]),
                 placedBy: LayoutVersion(1), sealedFor: photosVersion))
-        let result = try group.send(.putObject(put))
+        let result = try group.send(put)
         let version = VersionID(index: group.index, ordinal: 0)
-        #expect(result == .stored(version, at: group.time))
+        #expect(result == CommandResult(PutObject.Outcome.stored(version, at: group.time)))
         let head = ObjectHead(
             version: version, manifest: ManifestID(version),
             isInline: true, sealedFor: photosVersion, size: 3, modified: group.time,
@@ -79,9 +94,12 @@ import Wire
             sha256: put.sha256,
             checksums: put.checksums, attributes: put.attributes)
         #expect(
-            try group.view.answer(.object(photos, key("a"), withManifest: true))
-                == .object(
-                    head, .inline(name: ChunkName(high: 1, low: 2), sealed: [9, 9])))
+            try group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: true)))
+                == .found(
+                    AnyAnswer(
+                        FoundObject(
+                            head, .inline(name: ChunkName(high: 1, low: 2), sealed: [9, 9])),
+                        to: ObjectQuery.self)))
     }
 
     @Test func `overwriting an object releases its chunks but keeps their rows`() throws {
@@ -124,7 +142,9 @@ import Wire
         #expect(try group.send(delete("a")) == .objectDeleted(existed: false))
         try group.send(put("a"))
         #expect(try group.send(delete("a")) == .objectDeleted(existed: true))
-        #expect(try group.view.answer(.object(photos, key("a"), withManifest: false)) == .absent)
+        #expect(
+            try group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: false)))
+                == .absent)
     }
 
     @Test func `versions increase within an entry and across entries`() throws {
@@ -159,7 +179,7 @@ import Wire
         let applied = try group.apply([
             group.command(put("b")), group.command(put("a", if: .present)),
             group.command(delete("b")), group.command(delete("c")),
-            group.command(.createBucket(create(bucketName("docs")))),
+            group.command(create(bucketName("docs"))),
         ])
         #expect(
             applied.invalidations == [
@@ -176,8 +196,11 @@ import Wire
         let results = try group.apply(commands).results
         #expect(
             results == [
-                .malformed, .malformed,
-                .stored(VersionID(index: group.index, ordinal: 2), at: group.time), .malformed,
+                .refused(.malformed), .refused(.malformed),
+                CommandResult(
+                    PutObject.Outcome.stored(
+                        VersionID(index: group.index, ordinal: 2), at: group.time)),
+                .refused(.malformed),
             ])
     }
 

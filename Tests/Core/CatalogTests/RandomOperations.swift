@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Placement
 import Primitives
 
@@ -28,34 +27,34 @@ struct RandomOperations {
         unwrap(elements.randomElement(using: &self.random))
     }
 
-    mutating func operation(_ model: CatalogModel) -> CatalogOperation {
+    mutating func operation(_ model: CatalogModel) -> AnyCommand {
         let bucket = self.one(of: self.buckets)
         let key = self.one(of: self.keys)
         switch self.number(0...32) {
         case 0, 1:
             let owner = self.one(of: [alice, bob])
-            return .createBucket(create(bucket, owner: owner))
-        case 2: return .deleteBucket(bucket)
+            return AnyCommand(create(bucket, owner: owner))
+        case 2: return AnyCommand(DeleteBucket(bucket))
         case 3...6:
-            return .deleteObject(
+            return AnyCommand(
                 DeleteObject(bucket: bucket, key: key, precondition: self.precondition()))
         case 7, 8:
             let source = self.one(of: self.keys)
             let versions = model.versions(of: source, in: bucket).map(\.version)
             let version = versions.isEmpty ? VersionID(rawValue: 77) : self.one(of: versions)
-            return .copyObject(
+            return AnyCommand(
                 CopyObject(
                     bucket: bucket, source: source,
                     version: self.once(in: 10) ? VersionID(rawValue: 1) : version, key: key,
                     precondition: self.precondition()))
         case 9...12:
             let content = self.content(bucket, model)
-            return .putObject(
+            return AnyCommand(
                 PutObject(
                     bucket: bucket, key: key, size: content.size, etag: self.anyTag(),
                     content: content.content, precondition: self.precondition()))
         case 13, 14:
-            return .openUpload(
+            return AnyCommand(
                 OpenUpload(
                     bucket: bucket, key: key, sealedFor: self.bucketVersion(bucket, model),
                     isImplicit: self.once(in: 3)))
@@ -65,29 +64,32 @@ struct RandomOperations {
             let link = RevokedLink(
                 expirySeconds: Int64(self.number(1_000...1_500)),
                 number: UInt64(self.number(0...9)))
-            return .revokeLink(RevokeLink(bucket: bucket, link: link))
-        case 26: return .raiseLinkEpoch(bucket)
+            return AnyCommand(RevokeLink(bucket: bucket, link: link))
+        case 26: return AnyCommand(RaiseLinkEpoch(of: bucket))
         case 27:
             let rules = (0..<self.number(0...2)).map {
                 CrossOriginRule(id: "\($0)", origins: ["*"], methods: ["GET"])
             }
-            return .setCrossOrigin(SetCrossOrigin(bucket: bucket, rules: rules))
+            return AnyCommand(SetCrossOrigin(bucket: bucket, rules: rules))
         case 28 where self.once(in: 4):
             // One bucket stays unversioned, so that it is sometimes empty.
             let bucket = self.one(of: Array(self.buckets.dropFirst()))
             return self.once(in: 3)
-                ? .setVersionLifetime(bucket, self.one(of: [nil, .seconds(1), .seconds(4)]))
-                : .setVersioning(bucket, self.one(of: [.enabled, .suspended]))
+                ? AnyCommand(
+                    SetVersionExpiry(
+                        bucket: bucket, lifetime: self.one(of: [nil, .seconds(1), .seconds(4)])))
+                : AnyCommand(
+                    SetVersioning(bucket: bucket, versioning: self.one(of: [.enabled, .suspended])))
         case 28...30:
             let names =
                 model.versions(of: key, in: bucket).map { VersionName(of: $0.version) }
                 + (model.older[bucket]?[key] ?? []).map(\.name)
-            return .deleteVersion(
+            return AnyCommand(
                 DeleteVersion(
                     bucket: bucket, key: key,
                     version: names.isEmpty || self.once(in: 10) ? .null : self.one(of: names)))
-        case 31: return .expireVersions(ExpireVersions(bucket: bucket, key: key))
-        default: return .abortUpload(AbortUpload(upload: self.upload(model)))
+        case 31: return AnyCommand(ExpireVersions(bucket: bucket, key: key))
+        default: return AnyCommand(AbortUpload(upload: self.upload(model)))
         }
     }
 
@@ -148,21 +150,21 @@ struct RandomOperations {
         return self.one(of: [none] + model.uploadNames.suffix(10))
     }
 
-    private mutating func putPart(_ model: CatalogModel) -> CatalogOperation {
+    private mutating func putPart(_ model: CatalogModel) -> AnyCommand {
         let upload = self.upload(model)
         let number = unwrap(PartNumber(self.number(1...6)))
         if self.once(in: 4) {
             let inner = self.upload(model, isImplicit: true)
             let parts = model.uploads[inner]?.parts ?? [:]
             let table = Self.table(of: parts.keys.sorted(), parts)
-            return .putPart(
+            return AnyCommand(
                 PutPart(
                     upload: upload, number: number, size: table.sizeBytes, etag: self.anyTag(),
                     source: .upload(
                         inner.id, revision: self.revision(of: inner, model), table)))
         }
         let (content, size) = self.content(upload.bucket, model)
-        return .putPart(
+        return AnyCommand(
             PutPart(
                 upload: upload, number: number, size: size, etag: self.anyTag(),
                 source: .content(content)))
@@ -172,7 +174,7 @@ struct RandomOperations {
         (model.uploads[name]?.revision ?? 0) + (self.once(in: 8) ? 1_000 : 0)
     }
 
-    private mutating func completeUpload(_ model: CatalogModel) -> CatalogOperation {
+    private mutating func completeUpload(_ model: CatalogModel) -> AnyCommand {
         let name = self.upload(model)
         let parts = model.uploads[name]?.parts ?? [:]
         var chosen: [PartNumber] = []
@@ -185,7 +187,7 @@ struct RandomOperations {
             }
         }
         let key = model.uploads[name]?.key ?? self.one(of: self.keys)
-        return .completeUpload(
+        return AnyCommand(
             CompleteUpload(
                 upload: name, key: self.once(in: 20) ? self.one(of: self.keys) : key,
                 revision: self.revision(of: name, model), parts: Self.table(of: chosen, parts),

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Primitives
 import Testing
 
@@ -21,8 +20,7 @@ import Testing
         let correction = CorrectReferences(
             asOf: group.index,
             chunks: [.init(key: chunkKey(counter), delta: delta, sealedLength: 116)])
-        #expect(
-            try group.apply(operation: .correctReferences(correction)) == .chunks([.done]))
+        #expect(try group.apply(operation: correction) == .chunks([.done]))
     }
 
     @Test func `correct counts produce matching sums`() throws {
@@ -52,9 +50,7 @@ import Testing
         #expect(
             Set(corrections.map { "\($0.key) \($0.delta)" })
                 == Set(miscounts.map { "\(chunkKey($0.counter)) \(-$0.delta)" }))
-        try group.apply(
-            operation: .correctReferences(
-                CorrectReferences(asOf: group.index, chunks: corrections)))
+        try group.apply(operation: CorrectReferences(asOf: group.index, chunks: corrections))
         #expect(try group.audit(ReferenceSums()).differing == [])
     }
 
@@ -89,9 +85,7 @@ import Testing
         let tally = try group.audit(ReferenceTally(unwrap(parts.first), limit: 100))
         try group.send(delete("3"))
         try group.send(put("later", chunks: [chunk(1)]))
-        try group.apply(
-            operation: .correctReferences(
-                CorrectReferences(asOf: asOf, chunks: tally.corrections)))
+        try group.apply(operation: CorrectReferences(asOf: asOf, chunks: tally.corrections))
         #expect(try group.audit(ReferenceSums()).differing == [])
     }
 }

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Placement
 import Primitives
@@ -17,14 +16,14 @@ import Testing
         var disks: [NodeID: Set<ChunkKey>]
         var isReferenced: [ChunkKey: Bool] = [:]
         /// Store reports that the network has delayed.
-        var late: [CatalogOperation] = []
+        var late: [AnyCommand] = []
         var figures: (moved: Int, lateReports: Int, refused: Int) = (0, 0, 0)
 
         init(seed: UInt64) throws {
             self.random = SeededGenerator(seed: seed)
             self.group = try CatalogGroup.withBucket()
             self.disks = Dictionary(uniqueKeysWithValues: (1...7).map { (NodeID($0), []) })
-            try self.group.apply(operation: .followLayout(FollowLayout(layout: LayoutVersion(1))))
+            try self.group.apply(operation: FollowLayout(layout: LayoutVersion(1)))
         }
 
         mutating func number(_ range: ClosedRange<Int>) -> Int {
@@ -84,7 +83,7 @@ import Testing
     /// Places some chunks as a leader would, possibly by the previous layout.
     private static func lead(_ world: inout World, isThorough: Bool = false) throws {
         let known = isThorough ? world.layout : max(1, world.layout - UInt64(world.number(0...1)))
-        try world.group.apply(operation: .followLayout(FollowLayout(layout: LayoutVersion(known))))
+        try world.group.apply(operation: FollowLayout(layout: LayoutVersion(known)))
         var chunks: [PlacedChunk] = []
         var uncounted: Set<NodeID> = []
         let page = try world.group.view.chunkRows(after: nil, limit: 1_000)
@@ -95,7 +94,7 @@ import Testing
         }
         let place = PlaceChunks(
             layout: LayoutVersion(known), uncounted: uncounted.sorted(), chunks: chunks)
-        let result = try world.group.apply(operation: .placeChunks(place))
+        let result = try world.group.apply(operation: place)
         if case .layoutChanged = result?.read(as: PlaceChunks.Outcome.self) {
             world.figures.refused += 1
         }
@@ -106,13 +105,13 @@ import Testing
         for node in (1...7).map({ NodeID($0) }) where world.disks[node] == nil {
             let list = ListDeletions(node: node, after: nil, limit: 100, isDiskFull: false)
             guard
-                let page = try world.group.view.answer(.deletions(list)).found(
+                let page = try world.group.view.answer(AnyQuery(DeletionsQuery(list))).found(
                     by: DeletionsQuery.self)
             else {
                 continue
             }
             let confirm = ConfirmDeletions(node: node, chunks: page.chunks.items)
-            try world.group.apply(operation: .confirmDeletions(confirm))
+            try world.group.apply(operation: confirm)
         }
     }
 
@@ -120,7 +119,7 @@ import Testing
     private static func work(_ node: NodeID, in world: inout World) throws {
         let deletions = ListDeletions(node: node, after: nil, limit: 100, isDiskFull: false)
         guard
-            let page = try world.group.view.answer(.deletions(deletions)).found(
+            let page = try world.group.view.answer(AnyQuery(DeletionsQuery(deletions))).found(
                 by: DeletionsQuery.self)
         else {
             Issue.record("no deletions")
@@ -128,10 +127,10 @@ import Testing
         }
         world.disks[node]?.subtract(page.chunks)
         try Self.deliver(
-            .confirmDeletions(ConfirmDeletions(node: node, chunks: page.chunks.items)), in: &world)
+            AnyCommand(ConfirmDeletions(node: node, chunks: page.chunks.items)), in: &world)
         let list = ListPendingCopies(node: node, after: nil, limit: world.number(1...20))
         guard
-            let copies = try world.group.view.answer(.pendingCopies(list)).found(
+            let copies = try world.group.view.answer(AnyQuery(PendingCopiesQuery(list))).found(
                 by: PendingCopiesQuery.self)
         else {
             Issue.record("no copies")
@@ -147,11 +146,11 @@ import Testing
             made.append(copy.key)
         }
         try Self.deliver(
-            .confirmCopies(ConfirmCopies(node: node, asOf: copies.asOf, chunks: made)), in: &world)
+            AnyCommand(ConfirmCopies(node: node, asOf: copies.asOf, chunks: made)), in: &world)
     }
 
     /// Delivers a store's report immediately, later, or both.
-    private static func deliver(_ report: CatalogOperation, in world: inout World) throws {
+    private static func deliver(_ report: AnyCommand, in world: inout World) throws {
         let fate = world.number(0...5)
         if fate > 0 { try world.group.apply(operation: report) }
         if fate < 2 { world.late.append(report) }
@@ -166,14 +165,14 @@ import Testing
             guard let key = try keys.first(where: { try world.canLose($0) }) else { return }
             world.disks[node]?.remove(key)
             if world.number(0...2) > 0 {
-                try world.group.send(.reportBadCopy(ReportBadCopy(chunk: key, node: node)))
+                try world.group.send(ReportBadCopy(chunk: key, node: node))
             }
         case 1:
             // A mistaken or malicious reader reports a good copy as bad.
             let keys = world.isReferenced.keys.sorted()
             guard !keys.isEmpty else { return }
             let key = keys[world.number(0...keys.count - 1)]
-            try world.group.send(.reportBadCopy(ReportBadCopy(chunk: key, node: node)))
+            try world.group.send(ReportBadCopy(chunk: key, node: node))
         case 2:
             guard world.disks.count > 5,
                 try (world.disks[node] ?? []).allSatisfy({ try world.canLose($0) })
@@ -240,7 +239,7 @@ import Testing
         world.late = []
         for key in world.isReferenced.keys.sorted() {
             for node in world.nodes where !(world.disks[node]?.contains(key) ?? false) {
-                try world.group.send(.reportBadCopy(ReportBadCopy(chunk: key, node: node)))
+                try world.group.send(ReportBadCopy(chunk: key, node: node))
             }
         }
         for _ in 0..<12 {
@@ -250,7 +249,7 @@ import Testing
                 try Self.work(node, in: &world)
                 let claim = MarkChunksForDeletion(
                     holder: node, chunks: (world.disks[node] ?? []).sorted())
-                try world.group.apply(operation: .markChunksForDeletion(claim))
+                try world.group.apply(operation: claim)
             }
             for report in world.late { try world.group.apply(operation: report) }
             world.late = []

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Placement
 import Primitives
@@ -16,14 +15,14 @@ import Testing
         return repair
     }()
 
-    static let operations: [CatalogOperation] = [
-        .followLayout(FollowLayout(layout: LayoutVersion(2))),
-        .followLayout(FollowLayout(layout: LayoutVersion(2), scannedFrom: LogIndex(3))),
-        .placeChunks(
+    static let operations: [AnyCommand] = [
+        AnyCommand(FollowLayout(layout: LayoutVersion(2))),
+        AnyCommand(FollowLayout(layout: LayoutVersion(2), scannedFrom: LogIndex(3))),
+        AnyCommand(
             PlaceChunks(
                 layout: LayoutVersion(2), uncounted: [NodeID(4)],
                 chunks: [PlacedChunk(key: chunkKey(1), homes: [NodeID(1), NodeID(2)])])),
-        .confirmCopies(ConfirmCopies(node: NodeID(4), asOf: LogIndex(5), chunks: [chunkKey(1)])),
+        AnyCommand(ConfirmCopies(node: NodeID(4), asOf: LogIndex(5), chunks: [chunkKey(1)])),
     ]
 
     /// Returns a group that follows layout 1, with one object whose chunk 1 is on these nodes.
@@ -31,7 +30,7 @@ import Testing
         holders: [UInt32], placedBy layout: LayoutVersion = LayoutVersion(1)
     ) throws -> CatalogGroup {
         let group = try CatalogGroup.withBucket()
-        try group.apply(operation: .followLayout(FollowLayout(layout: LayoutVersion(1))))
+        try group.apply(operation: FollowLayout(layout: LayoutVersion(1)))
         let chunk = chunk(1, holders: holders.map { NodeID($0) })
         try group.send(put("a", chunks: [chunk], placedBy: layout))
         return group
@@ -44,7 +43,7 @@ import Testing
     private func pending(_ node: UInt32, _ group: CatalogGroup) throws -> PendingCopyPage {
         let list = ListPendingCopies(node: NodeID(node), after: nil, limit: 10)
         guard
-            let page = try group.view.answer(.pendingCopies(list)).found(
+            let page = try group.view.answer(AnyQuery(PendingCopiesQuery(list))).found(
                 by: PendingCopiesQuery.self)
         else {
             brokenInvariant("the query returned no page of copies")
@@ -54,7 +53,9 @@ import Testing
 
     private func isToDelete(_ node: UInt32, _ group: CatalogGroup) throws -> Bool {
         let list = ListDeletions(node: NodeID(node), after: nil, limit: 10, isDiskFull: false)
-        guard let page = try group.view.answer(.deletions(list)).found(by: DeletionsQuery.self)
+        guard
+            let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+                by: DeletionsQuery.self)
         else {
             brokenInvariant("the query returned no page of deletions")
         }
@@ -67,10 +68,9 @@ import Testing
         _ homes: [UInt32], in group: CatalogGroup, by layout: UInt64 = 1, without: [UInt32] = []
     ) throws -> CommandResult? {
         try group.apply(
-            operation: .placeChunks(
-                PlaceChunks(
-                    layout: LayoutVersion(layout), uncounted: without.map { NodeID($0) },
-                    chunks: [PlacedChunk(key: chunkKey(1), homes: homes.map { NodeID($0) })])))
+            operation: PlaceChunks(
+                layout: LayoutVersion(layout), uncounted: without.map { NodeID($0) },
+                chunks: [PlacedChunk(key: chunkKey(1), homes: homes.map { NodeID($0) })]))
     }
 
     @discardableResult
@@ -78,19 +78,16 @@ import Testing
         _ node: UInt32, in group: CatalogGroup, asOf: LogIndex? = nil
     ) throws -> CommandResult? {
         try group.apply(
-            operation: .confirmCopies(
-                ConfirmCopies(
-                    node: NodeID(node), asOf: asOf ?? group.index, chunks: [chunkKey(1)])))
+            operation: ConfirmCopies(
+                node: NodeID(node), asOf: asOf ?? group.index, chunks: [chunkKey(1)]))
     }
 
     private func confirmDeletion(_ node: UInt32, in group: CatalogGroup) throws {
-        try group.apply(
-            operation: .confirmDeletions(
-                ConfirmDeletions(node: NodeID(node), chunks: [chunkKey(1)])))
+        try group.apply(operation: ConfirmDeletions(node: NodeID(node), chunks: [chunkKey(1)]))
     }
 
     private func report(_ node: UInt32, in group: CatalogGroup) throws {
-        try group.send(.reportBadCopy(ReportBadCopy(chunk: chunkKey(1), node: NodeID(node))))
+        try group.send(ReportBadCopy(chunk: chunkKey(1), node: NodeID(node)))
     }
 
     private func unplaced(_ group: CatalogGroup) throws -> [ChunkKey] {
@@ -128,7 +125,7 @@ import Testing
 
     @Test func `no copy is deleted until every home has verified its own`() throws {
         let group = try Self.group(holders: [1, 2, 3])
-        try group.apply(operation: .followLayout(FollowLayout(layout: LayoutVersion(2))))
+        try group.apply(operation: FollowLayout(layout: LayoutVersion(2)))
         try self.place([4, 5, 6], in: group, by: 2)
         for node in [4, 5] as [UInt32] {
             try self.confirm(node, in: group)
@@ -156,20 +153,20 @@ import Testing
         try self.confirmDeletion(4, in: group)
         #expect(try self.pending(4, group).copies.map(\.key) == [chunkKey(1)])
         // A confirmation from before the deletion arrives late.
-        #expect(try self.confirm(4, in: group, asOf: before) == .chunks([.outdated]))
+        #expect(
+            try self.confirm(4, in: group, asOf: before)
+                == CommandResult(ChunkOutcome.chunks([.outdated])))
         try self.confirm(4, in: group)
         #expect(try self.row(group).holders == [1, 2, 3, 4].map { NodeID($0) })
     }
 
     @Test func `placement by a stale layout is refused`() throws {
         let group = try Self.group(holders: [1, 2, 3])
-        let follow = CatalogOperation.followLayout(FollowLayout(layout: LayoutVersion(2)))
+        let follow = FollowLayout(layout: LayoutVersion(2))
         #expect(try group.apply(operation: follow) == .layoutSet(LayoutVersion(2)))
-        let outdated = CommandResult.layoutChanged(current: LayoutVersion(2))
+        let outdated = CommandResult(PlaceChunks.Outcome.layoutChanged(current: LayoutVersion(2)))
         #expect(try self.place([4, 5, 6], in: group, by: 1) == outdated)
-        #expect(
-            try group.apply(operation: .followLayout(FollowLayout(layout: LayoutVersion(1))))
-                == outdated)
+        #expect(try group.apply(operation: FollowLayout(layout: LayoutVersion(1))) == outdated)
         // An edge with a stale layout commits with the old version.
         try group.send(put("b", chunks: [chunk(2)], placedBy: LayoutVersion(1)))
         try group.send(put("c", chunks: [chunk(3)], placedBy: LayoutVersion(2)))
@@ -179,9 +176,7 @@ import Testing
     @Test func `a scan counts only if it began after the change that required it`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         func scanned(from index: LogIndex) throws -> Bool {
-            try group.apply(
-                operation: .followLayout(
-                    FollowLayout(layout: LayoutVersion(1), scannedFrom: index)))
+            try group.apply(operation: FollowLayout(layout: LayoutVersion(1), scannedFrom: index))
             return try group.view.repairLedger().isSettled(by: LayoutVersion(1))
         }
         #expect(try !scanned(from: LogIndex(2)))
@@ -197,7 +192,7 @@ import Testing
     @Test func `a bad copy is replaced, and chunks with one copy come first`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         try group.send(put("b", chunks: [chunk(2, holders: [NodeID(1), NodeID(2), NodeID(3)])]))
-        try group.send(.reportBadCopy(ReportBadCopy(chunk: chunkKey(2), node: NodeID(3))))
+        try group.send(ReportBadCopy(chunk: chunkKey(2), node: NodeID(3)))
         for node in [7, 3, 3, 2] as [UInt32] { try self.report(node, in: group) }
         #expect(try self.row(group).holders == [NodeID(1)])
         #expect(try self.pending(3, group).copies.map(\.key) == [chunkKey(1), chunkKey(2)])
@@ -229,7 +224,7 @@ import Testing
         try self.place([4, 5, 6], in: group, without: [1, 2, 3])
         #expect(try group.view.repairLedger().count.chunksWithoutCopy == 1)
         let claim = MarkChunksForDeletion(holder: NodeID(2), chunks: [chunkKey(1)])
-        #expect(try group.apply(operation: .markChunksForDeletion(claim)) == .chunks([.done]))
+        #expect(try group.apply(operation: claim) == .chunks([.done]))
         #expect(try self.pending(2, group).copies.map(\.key) == [chunkKey(1)])
         #expect(try !self.isToDelete(2, group))
         try self.confirm(2, in: group)
@@ -241,7 +236,9 @@ import Testing
         try group.send(put("b", chunks: [chunk(2, holders: [NodeID(2), NodeID(3)])]))
         func holdings(of node: UInt32, after: ChunkKey? = nil) throws -> HoldingsPage {
             let list = ListHoldings(node: NodeID(node), after: after, limit: 1)
-            guard let page = try group.view.answer(.holdings(list)).found(by: HoldingsQuery.self)
+            guard
+                let page = try group.view.answer(AnyQuery(HoldingsQuery(list))).found(
+                    by: HoldingsQuery.self)
             else {
                 brokenInvariant("the query returned no page of holdings")
             }
@@ -263,17 +260,15 @@ import Testing
         try self.place([1, 2, 3], in: group)
         try group.send(delete("a"))
         #expect(try self.pending(3, group).copies.count == 1)
-        try group.apply(
-            operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1)])))
+        try group.apply(operation: MarkChunksForDeletion(chunks: [chunkKey(1)]))
         #expect(try self.pending(3, group).copies.isEmpty)
         #expect(try group.view.repairLedger().count == RepairCount())
         try self.confirm(3, in: group)
         #expect(try !self.row(group).holders.contains(NodeID(3)))
         try group.apply(
-            operation: .correctReferences(
-                CorrectReferences(
-                    asOf: group.index,
-                    chunks: [.init(key: chunkKey(1), delta: 1, sealedLength: 116)])))
+            operation: CorrectReferences(
+                asOf: group.index,
+                chunks: [.init(key: chunkKey(1), delta: 1, sealedLength: 116)]))
         // No earlier holder is trusted until it has verified its copy.
         for node in 1...3 as ClosedRange<UInt32> {
             #expect(try self.pending(node, group).copies.count == 1)
@@ -289,12 +284,10 @@ import Testing
         let group = try Self.group(holders: [1, 2, 5], placedBy: .none)
         try self.place([1, 2, 3], in: group)
         try group.send(delete("a"))
+        try group.apply(operation: MarkChunksForDeletion(chunks: [chunkKey(1)]))
         try group.apply(
-            operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1)])))
-        try group.apply(
-            operation: .authorizeDeletions(
-                AuthorizeDeletions(
-                    grace: .zero, chunks: [PlacedChunk(key: chunkKey(1), homes: [NodeID(4)])])))
+            operation: AuthorizeDeletions(
+                grace: .zero, chunks: [PlacedChunk(key: chunkKey(1), homes: [NodeID(4)])]))
         #expect(try self.row(group).lifecycle == .authorized([1, 2, 3, 4, 5].map { NodeID($0) }))
         for node in 1...5 as ClosedRange<UInt32> { #expect(try self.isToDelete(node, group)) }
     }

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Primitives
 import Testing
@@ -18,7 +18,7 @@ import Wire
 
     private func system() throws -> CatalogGroup {
         let group = CatalogGroup(.system)
-        try group.apply(operation: .bootstrap(try SystemTests.bootstrap()))
+        try group.apply(operation: try SystemTests.bootstrap())
         return group
     }
 

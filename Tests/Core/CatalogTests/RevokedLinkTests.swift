@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Primitives
 import Testing
@@ -12,8 +11,8 @@ import Testing
 
     private static func revoke(
         _ number: UInt64, expiresAfter seconds: Int64 = 3_600, in bucket: BucketName = photos
-    ) -> CatalogOperation {
-        .revokeLink(RevokeLink(bucket: bucket, link: Self.link(number, expiresAfter: seconds)))
+    ) -> RevokeLink {
+        RevokeLink(bucket: bucket, link: Self.link(number, expiresAfter: seconds))
     }
 
     private static func links(_ group: CatalogGroup) throws -> BucketLinks {
@@ -33,10 +32,12 @@ import Testing
                 == BucketLinks(epoch: fresh.epoch, revision: changed, revokedCount: 1))
         #expect(try group.send(Self.revoke(5)) == .linkRevoked)
         #expect(
-            try group.view.answer(.revokedLinks(photos))
-                == .revokedLinks(
-                    RevokedLinks(
-                        links: try Self.links(group), revoked: [Self.link(5), Self.link(7)])))
+            try group.view.answer(AnyQuery(RevokedLinksQuery(of: photos)))
+                == .found(
+                    AnyAnswer(
+                        RevokedLinks(
+                            links: try Self.links(group), revoked: [Self.link(5), Self.link(7)]),
+                        to: RevokedLinksQuery.self)))
     }
 
     @Test func `revoking a link is idempotent`() throws {
@@ -50,22 +51,22 @@ import Testing
     @Test func `raising the epoch revokes all links and clears the list`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(Self.revoke(7))
-        let result = try group.send(.raiseLinkEpoch(photos))
+        let result = try group.send(RaiseLinkEpoch(of: photos))
         let epoch = VersionID(index: group.index, ordinal: 0)
-        #expect(result == .linkEpochRaised(epoch))
+        #expect(result == CommandResult(RaiseLinkEpoch.Outcome.linkEpochRaised(epoch)))
         #expect(try Self.links(group) == BucketLinks(epoch: epoch))
         #expect(try group.view.revokedLinks(of: photos, limit: 10).isEmpty)
     }
 
     @Test func `a recreated bucket never reuses an epoch`() throws {
         let group = try CatalogGroup.withBucket()
-        try group.send(.raiseLinkEpoch(photos))
+        try group.send(RaiseLinkEpoch(of: photos))
         let old = try Self.links(group)
         try group.send(Self.revoke(7))
-        #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
-        #expect(try group.view.answer(.revokedLinks(photos)) == .noSuchBucket)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
+        #expect(try group.view.answer(AnyQuery(RevokedLinksQuery(of: photos))) == .noSuchBucket)
         #expect(try group.view.revokedLinks(of: photos, limit: 10).isEmpty)
-        try group.send(.createBucket(create(photos)))
+        try group.send(create(photos))
         #expect(try Self.links(group).epoch > old.epoch)
         #expect(try Self.links(group).revokedCount == 0)
     }
@@ -105,7 +106,7 @@ import Testing
         #expect(try Self.links(group).revokedCount == limit)
         #expect(try group.send(Self.revoke(limit)) == .limitReached)
         #expect(try group.send(Self.revoke(0)) == .linkRevoked)
-        try group.send(.raiseLinkEpoch(photos))
+        try group.send(RaiseLinkEpoch(of: photos))
         #expect(try group.send(Self.revoke(limit)) == .linkRevoked)
     }
 
@@ -114,11 +115,11 @@ import Testing
         let other = bucketName("other")
         try group.own([other.slot])
         #expect(try group.send(Self.revoke(1, in: other)) == .noSuchBucket)
-        #expect(try group.send(.raiseLinkEpoch(other)) == .noSuchBucket)
-        #expect(try group.view.answer(.revokedLinks(other)) == .noSuchBucket)
+        #expect(try group.send(RaiseLinkEpoch(of: other)) == .noSuchBucket)
+        #expect(try group.view.answer(AnyQuery(RevokedLinksQuery(of: other))) == .noSuchBucket)
     }
 
     @Test func `revocation is accepted when disks are full`() {
-        #expect(!Self.revoke(1).grows && !CatalogOperation.raiseLinkEpoch(photos).grows)
+        #expect(!Self.revoke(1).grows && !AnyCommand(RaiseLinkEpoch(of: photos)).grows)
     }
 }

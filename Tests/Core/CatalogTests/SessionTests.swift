@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Primitives
 import Testing
@@ -30,26 +30,26 @@ import Testing
     @Test func `a duplicate of a refused command is refused even if it would now succeed`() throws {
         let group = try CatalogGroup.withBucket()
         let command = group.command(put("a", if: .present))
-        #expect(try group.apply([command]).results == [.noSuchKey])
+        #expect(try group.apply([command]).results == [CommandResult(CopyObject.Outcome.noSuchKey)])
         try group.send(put("a"))
-        #expect(try group.apply([command]).results == [.noSuchKey])
+        #expect(try group.apply([command]).results == [CommandResult(CopyObject.Outcome.noSuchKey)])
     }
 
     @Test func `a duplicate is recognized after the slot has moved`() throws {
         let group = try CatalogGroup.withBucket()
         let command = group.command(put("a"))
         let first = try group.apply([command]).results
-        try group.apply(operation: .releaseSlots(ReleaseSlots(slots: photosSlots, epoch: Epoch(2))))
+        try group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
         #expect(try group.apply([command]).results == first)
-        #expect(try group.send(put("b")) == .slotNotOwned(Epoch(2)))
+        #expect(try group.send(put("b")) == .refused(.slotNotOwned(Epoch(2))))
     }
 
     @Test func `a client without a session is refused`() throws {
         let group = try CatalogGroup.withBucket()
         let identity = CommandIdentity(
             session: SessionID(99), sequence: 1 << 20, firstUnacknowledged: 1 << 20)
-        let command = CatalogCommand(identity: identity, operation: put("a"))
-        #expect(try group.apply([command]).results == [.sessionUnknown])
+        let command = CatalogCommand(identity: identity, put("a"))
+        #expect(try group.apply([command]).results == [.refused(.sessionUnknown)])
         #expect(try group.view.head(key("a"), in: photos) == nil)
     }
 
@@ -57,7 +57,7 @@ import Testing
         let group = try CatalogGroup.withBucket()
         let late = group.command(put("a", tag: "old"))
         try group.send(put("a", tag: "new"))
-        #expect(try group.apply([late]).results == [.sessionUnknown])
+        #expect(try group.apply([late]).results == [.refused(.sessionUnknown)])
         #expect(try group.view.head(key("a"), in: photos)?.etag == tag("new"))
     }
 
@@ -68,7 +68,7 @@ import Testing
         for _ in 0..<1_023 { try group.send(put("b")) }
         #expect(try group.apply([first]).results == result)
         try group.send(put("b"))
-        #expect(try group.apply([first]).results == [.sessionUnknown])
+        #expect(try group.apply([first]).results == [.refused(.sessionUnknown)])
     }
 
     @Test func `reordered commands are each applied once`() throws {
@@ -78,7 +78,7 @@ import Testing
             CatalogCommand(
                 identity: CommandIdentity(
                     session: client, sequence: start + number, firstUnacknowledged: start),
-                operation: put("key-\(number)"))
+                put("key-\(number)"))
         }
         for number in [3, 0, 2, 1] as [UInt64] {
             let result = try group.apply([command(number)]).results.first
@@ -99,9 +99,9 @@ import Testing
         let group = try CatalogGroup.withBucket()
         let late = group.command(put("a", tag: "late"))
         group.pass(.seconds(3_601))
-        #expect(try group.send(put("b")) == .sessionUnknown)
+        #expect(try group.send(put("b")) == .refused(.sessionUnknown))
         try group.open(client)
-        #expect(try group.apply([late]).results == [.sessionUnknown])
+        #expect(try group.apply([late]).results == [.refused(.sessionUnknown)])
         guard case .stored = try group.send(put("b"))?.read(as: PutObject.Outcome.self) else {
             Issue.record("the new session does not work")
             return
@@ -119,8 +119,8 @@ import Testing
 
     @Test func `opening a session twice returns the same result`() throws {
         let group = CatalogGroup()
-        let first = try group.apply(operation: .openSession(client))
-        #expect(try group.apply(operation: .openSession(client)) == first)
+        let first = try group.apply(operation: OpenSession(client))
+        #expect(try group.apply(operation: OpenSession(client)) == first)
         #expect(try group.view.sessionCount() == 1)
     }
 
@@ -141,7 +141,7 @@ import Testing
         let group = CatalogGroup()
         let limit = CatalogLimits.sessionsPerGroup
         let opening = (1...limit).map {
-            CatalogCommand(operation: .openSession(SessionID($0)))
+            CatalogCommand(OpenSession(SessionID($0)))
         }
         for start in stride(from: 0, to: opening.count, by: 4_096) {
             group.pass(.milliseconds(1))
@@ -165,8 +165,8 @@ import Testing
         let number = unwrap(first.identity).sequence
         let identity = CommandIdentity(
             session: client, sequence: number, firstUnacknowledged: number, nonce: 1)
-        let other = CatalogCommand(identity: identity, operation: delete(name))
-        #expect(try group.apply([other, first]).results == [.sessionUnknown] + result)
+        let other = CatalogCommand(identity: identity, delete(name))
+        #expect(try group.apply([other, first]).results == [.refused(.sessionUnknown)] + result)
         #expect(try group.view.head(key(name), in: photos) != nil)
     }
 }

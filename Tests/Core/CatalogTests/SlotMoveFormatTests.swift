@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import OrderedStorage
 import Primitives
 import Testing
@@ -8,23 +7,23 @@ import Wire
 @Suite struct SlotMoveFormatTests {
     static let range = SlotRange(first: Slot(rawValue: 3), last: Slot(rawValue: 4))
     static let row = SlotRowName(section: .heads, key: [0, 3, 7])
-    static let operations: [CatalogOperation] = [
-        .adoptSlots(AdoptSlots(slots: Self.range, epoch: Epoch(2), versionFloor: 5)),
-        .releaseSlots(ReleaseSlots(slots: Self.range, epoch: Epoch(2))),
-        .retainSlots(RetainSlots(slots: Self.range, epoch: Epoch(2))),
-        .clearImport(ClearImport(slots: Self.range, epoch: Epoch(2))),
-        .importRows(
+    static let operations: [AnyCommand] = [
+        AnyCommand(AdoptSlots(slots: Self.range, epoch: Epoch(2), versionFloor: 5)),
+        AnyCommand(ReleaseSlots(slots: Self.range, epoch: Epoch(2))),
+        AnyCommand(RetainSlots(slots: Self.range, epoch: Epoch(2))),
+        AnyCommand(ClearImport(slots: Self.range, epoch: Epoch(2))),
+        AnyCommand(
             ImportRows(
                 slots: Self.range, epoch: Epoch(2), batch: 1, isAfterRelease: true,
                 rows: [
                     ImportedRow(name: Self.row, value: [9]),
                     ImportedRow(name: Self.row, value: nil),
                 ])),
-        .dropRows(DropRows(slots: Self.range, epoch: Epoch(2))),
-        .moveSlots(MoveSlots(slots: Self.range, to: GroupID(2))),
-        .advanceSlotMove(AdvanceSlotMove(id: Epoch(6), step: .begin(after: Epoch(7)))),
-        .advanceSlotMove(AdvanceSlotMove(id: Epoch(6), step: .assign)),
-        .advanceSlotMove(AdvanceSlotMove(id: Epoch(6), step: .end)),
+        AnyCommand(DropRows(slots: Self.range, epoch: Epoch(2))),
+        AnyCommand(MoveSlots(slots: Self.range, to: GroupID(2))),
+        AnyCommand(AdvanceSlotMove(id: Epoch(6), step: .begin(after: Epoch(7)))),
+        AnyCommand(AdvanceSlotMove(id: Epoch(6), step: .assign)),
+        AnyCommand(AdvanceSlotMove(id: Epoch(6), step: .end)),
     ]
     static let move = SlotMove(
         id: Epoch(6), slots: Self.range, from: GroupID(1), to: GroupID(2), attempt: Epoch(7),
@@ -40,7 +39,7 @@ import Wire
 
     @Test func `rows sent after the release are accepted on a full disk`() {
         func grows(isAfterRelease: Bool) -> Bool {
-            CatalogOperation.importRows(
+            AnyCommand(
                 ImportRows(
                     slots: Self.range, epoch: Epoch(2), batch: 0,
                     isAfterRelease: isAfterRelease, rows: [])

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
@@ -42,10 +42,9 @@ struct SlotMoveGroups {
         self.target = CatalogGroup(GroupID(2))
         self.operations = RandomOperations(
             buckets: Self.names, keys: Self.keys, random: SeededGenerator(seed: seed))
-        try self.source.apply(
-            operation: .adoptSlots(AdoptSlots(slots: Self.slots, epoch: .firstOfSlots)))
+        try self.source.apply(operation: AdoptSlots(slots: Self.slots, epoch: .firstOfSlots))
         for group in [self.source, self.target] { try group.open(client) }
-        try self.source.apply(operation: .createAccessKey(Self.accessKey))
+        try self.source.apply(operation: CreateAccessKey(Self.accessKey))
     }
 
     /// Applies random commands and checks each against the model. Returns the rows of `slots` that
@@ -68,9 +67,7 @@ struct SlotMoveGroups {
         return written
     }
 
-    private func versionBase(
-        in group: CatalogGroup, of operation: CatalogOperation
-    ) throws -> UInt64 {
+    private func versionBase(in group: CatalogGroup, of operation: AnyCommand) throws -> UInt64 {
         guard let slot = operation.slot,
             case .owned(_, let base) = try group.view.ownership(of: slot)
         else { return 0 }
@@ -79,10 +76,9 @@ struct SlotMoveGroups {
 
     func prepare(_ slots: SlotRange) throws {
         let clear = ClearImport(slots: slots, epoch: Epoch(self.attempt.rawValue + 1))
-        while try self.target.apply(operation: .clearImport(clear)) != .rowsErased(isDone: true) {}
+        while try self.target.apply(operation: clear) != .rowsErased(isDone: true) {}
         #expect(
-            try self.source.apply(
-                operation: .retainSlots(RetainSlots(slots: slots, epoch: self.attempt)))
+            try self.source.apply(operation: RetainSlots(slots: slots, epoch: self.attempt))
                 == .slotsRetained(self.attempt))
     }
 
@@ -105,8 +101,7 @@ struct SlotMoveGroups {
         // The last commands before the release write rows that were already copied.
         written = try self.work(work, at: self.source, watching: slots)
         let released = try self.source.apply(
-            operation: .releaseSlots(
-                ReleaseSlots(slots: slots, epoch: Epoch(self.attempt.rawValue + 1))))
+            operation: ReleaseSlots(slots: slots, epoch: Epoch(self.attempt.rawValue + 1)))
         let outcome = released?.read(as: ReleaseSlots.Outcome.self)
         guard case .slotsReleased(_, let floor) = outcome else {
             Issue.record("not released: \(String(describing: released))")
@@ -122,32 +117,33 @@ struct SlotMoveGroups {
         }
         #expect(
             try self.target.apply(
-                operation: .adoptSlots(
-                    AdoptSlots(
-                        slots: slots, epoch: Epoch(self.attempt.rawValue + 1),
-                        versionFloor: floor)))
+                operation: AdoptSlots(
+                    slots: slots, epoch: Epoch(self.attempt.rawValue + 1),
+                    versionFloor: floor))
                 == .slotsAdopted(Epoch(self.attempt.rawValue + 1)))
         return batch
     }
 
     func send(_ rows: [ImportedRow], of slots: SlotRange, _ batch: UInt64) throws {
         let command = CatalogCommand(
-            operation: .importRows(
-                ImportRows(
-                    slots: slots, epoch: Epoch(self.attempt.rawValue + 1), batch: batch,
-                    rows: rows)))
+            ImportRows(
+                slots: slots, epoch: Epoch(self.attempt.rawValue + 1), batch: batch,
+                rows: rows))
         let decoded = try CatalogCommand(decoding: command.encoded)
         #expect(
-            try self.target.apply([decoded]).results == [.rowsImported(batches: batch + 1)])
+            try self.target.apply([decoded]).results == [
+                CommandResult(ImportRows.Outcome.rowsImported(batches: batch + 1))
+            ])
         // A delayed duplicate changes nothing.
         let repeated = try self.target.apply([decoded])
-        #expect(repeated.results == [.rowsImported(batches: batch + 1)])
+        #expect(
+            repeated.results == [CommandResult(ImportRows.Outcome.rowsImported(batches: batch + 1))]
+        )
         #expect(repeated.batch.changes.count == 1)
     }
 
     func drop(_ slots: SlotRange) throws {
-        let drop = CatalogOperation.dropRows(
-            DropRows(slots: slots, epoch: Epoch(self.attempt.rawValue + 1)))
+        let drop = DropRows(slots: slots, epoch: Epoch(self.attempt.rawValue + 1))
         while try self.source.apply(operation: drop) != .rowsErased(isDone: true) {}
     }
 
@@ -160,21 +156,19 @@ struct SlotMoveGroups {
         let correct = CorrectReferences(
             asOf: self.source.index, chunks: [.init(key: kept, delta: 1, sealedLength: 9)])
         if first.layout < layout {
-            try self.source.apply(operation: .followLayout(FollowLayout(layout: layout)))
+            try self.source.apply(operation: FollowLayout(layout: layout))
         }
-        for operation: CatalogOperation in [
-            .correctReferences(correct),
-            .placeChunks(
-                PlaceChunks(
-                    layout: layout, uncounted: [], chunks: [PlacedChunk(key: kept, homes: homes)])),
-            .markChunksForDeletion(MarkChunksForDeletion(holder: homes[0], chunks: [lost])),
-            .authorizeDeletions(
-                AuthorizeDeletions(grace: .zero, chunks: [PlacedChunk(key: lost, homes: homes)])),
-        ] { #expect(try self.source.apply(operation: operation) == .chunks([.done])) }
+        for operation: any Command in [
+            correct,
+            PlaceChunks(
+                layout: layout, uncounted: [], chunks: [PlacedChunk(key: kept, homes: homes)]),
+            MarkChunksForDeletion(holder: homes[0], chunks: [lost]),
+            AuthorizeDeletions(grace: .zero, chunks: [PlacedChunk(key: lost, homes: homes)]),
+        ] { #expect(try self.source.verdicts(of: operation) == [.done]) }
         for name in Self.names {
             let set = SetBucketSetting(bucket: name, setting: .tags, value: [1])
-            try self.source.send(AnyCommand(set))
-            try self.source.send(.setVersionLifetime(name, .seconds(1_000_000)))
+            try self.source.send(set)
+            try self.source.send(SetVersionExpiry(bucket: name, lifetime: .seconds(1_000_000)))
         }
         try self.leaveFiles(in: "files-\(number)")
     }
@@ -184,10 +178,9 @@ struct SlotMoveGroups {
         let world = try DriveWorld(self.source, owner: Self.user)
         let token = unwrap(TokenHash(sha256: Array(repeating: 1, count: 32)))
         try self.source.apply(
-            operation: AnyCommand(
-                CreateUserSession(
-                    user: Self.user, token: token, label: "", lifetimeSeconds: 1_000_000,
-                    password: UsersTests.password.sha256)))
+            operation: CreateUserSession(
+                user: Self.user, token: token, label: "", lifetimeSeconds: 1_000_000,
+                password: UsersTests.password.sha256))
         for size in 1...2 as ClosedRange<UInt64> {
             try world.change(world.put(path("\(folder)/a"), size: size, createsParents: true))
         }

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Primitives
 import Testing
@@ -32,8 +32,7 @@ import Wire
         // The audit ignores rows in slots that the group no longer owns.
         #expect(try groups.source.audit(ReferenceSums()).chunks == 0)
         // A `DropRows` from an earlier move drops nothing.
-        let late = CatalogOperation.dropRows(
-            DropRows(slots: SlotMoveGroups.slots, epoch: groups.attempt))
+        let late = DropRows(slots: SlotMoveGroups.slots, epoch: groups.attempt)
         #expect(
             try groups.source.apply(operation: late)
                 == .staleEpoch(Epoch(groups.attempt.rawValue + 1)))
@@ -88,8 +87,8 @@ import Wire
         let rows = try copy.nextBatch(
             over: groups.source.store.snapshot(), written: [], limitBytes: 1 << 20)
         try groups.send(rows, of: slots, 0)
-        let release = CatalogOperation.releaseSlots(ReleaseSlots(slots: slots, epoch: lost))
-        let adopt = CatalogOperation.adoptSlots(AdoptSlots(slots: slots, epoch: lost))
+        let release = ReleaseSlots(slots: slots, epoch: lost)
+        let adopt = AdoptSlots(slots: slots, epoch: lost)
         try groups.source.apply(operation: release)
         // A new leader restarts the move, beginning with the new group.
         groups.attempt = Epoch(4)
@@ -98,16 +97,17 @@ import Wire
         #expect(try groups.source.apply(operation: release) == .staleEpoch(Epoch(4)))
         #expect(
             try groups.target.apply(
-                operation: .importRows(
-                    ImportRows(slots: slots, epoch: lost, batch: 1, rows: [])))
+                operation: ImportRows(slots: slots, epoch: lost, batch: 1, rows: []))
                 == .staleEpoch(Epoch(5)))
         #expect(
             try groups.source.view.ownership(of: photos.slot)?.epoch == Epoch(4))
         #expect(try groups.target.view.ownership(of: photos.slot) == nil)
         _ = try groups.copy(slots, limitBytes: 1 << 20, work: 0)
         // Late commands are refused, because the slots have an owner.
-        for late in [adopt, .clearImport(ClearImport(slots: slots, epoch: Epoch(5)))] {
-            #expect(try groups.target.apply(operation: late) == .staleEpoch(Epoch(5)))
+        for late: any Command in [adopt, ClearImport(slots: slots, epoch: Epoch(5))] {
+            #expect(
+                try groups.target.apply(operation: late)
+                    == CommandResult(AdoptSlots.Outcome.staleEpoch(Epoch(5))))
         }
     }
 
@@ -120,31 +120,29 @@ import Wire
         let slots = Self.photosOnly
         func send(_ batch: UInt64, _ rows: [ImportedRow] = []) throws -> CommandResult? {
             try target.apply(
-                operation: .importRows(
-                    ImportRows(slots: slots, epoch: Epoch(3), batch: batch, rows: rows)))
+                operation: ImportRows(slots: slots, epoch: Epoch(3), batch: batch, rows: rows))
         }
-        #expect(try send(0) == .slotsNotImported)
+        #expect(try send(0) == CommandResult(ImportRows.Outcome.slotsNotImported))
         #expect(
-            try target.apply(
-                operation: .adoptSlots(AdoptSlots(slots: slots, epoch: Epoch(3))))
+            try target.apply(operation: AdoptSlots(slots: slots, epoch: Epoch(3)))
                 == .slotsNotImported)
-        let clear = CatalogOperation.clearImport(ClearImport(slots: slots, epoch: Epoch(3)))
+        let clear = ClearImport(slots: slots, epoch: Epoch(3))
         #expect(try target.apply(operation: clear) == .rowsErased(isDone: true))
-        #expect(try send(1) == .slotsNotImported)
+        #expect(try send(1) == CommandResult(AdoptSlots.Outcome.slotsNotImported))
         let foreign = ImportedRow(
             name: SlotRowName(section: .heads, key: [0, 0, 1]), value: [1])
         let unreadable = ImportedRow(
             name: SlotRowName(
                 section: .buckets, key: SlotSection.buckets.keys(of: slots).start + [1]),
             value: [9])
-        #expect(try send(0, [foreign]) == .malformed)
-        #expect(try send(0, [unreadable]) == .malformed)
-        #expect(try send(0) == .rowsImported(batches: 1))
+        #expect(try send(0, [foreign]) == .refused(.malformed))
+        #expect(try send(0, [unreadable]) == .refused(.malformed))
+        #expect(try send(0) == CommandResult(ImportRows.Outcome.rowsImported(batches: 1)))
         // A late `ClearImport` doesn't undo the import.
         #expect(try target.apply(operation: clear) == .rowsErased(isDone: true))
-        #expect(try send(1) == .rowsImported(batches: 2))
+        #expect(try send(1) == CommandResult(ImportRows.Outcome.rowsImported(batches: 2)))
         // The imported rows aren't visible yet.
-        #expect(try target.view.answer(.bucket(photos)) == .slotNotOwned(Epoch(0)))
+        #expect(try target.view.answer(AnyQuery(BucketQuery(photos))) == .slotNotOwned(Epoch(0)))
         #expect(try target.view.ownedSlots() == SlotTally())
     }
 
@@ -156,36 +154,33 @@ import Wire
         let first = try old.apply([heard]).results
         let slots = Self.photosOnly
         func give(_ epoch: UInt64) throws {
-            try old.apply(
-                operation: .releaseSlots(ReleaseSlots(slots: slots, epoch: Epoch(epoch))))
+            try old.apply(operation: ReleaseSlots(slots: slots, epoch: Epoch(epoch)))
         }
         try give(2)
         let repeated = try old.apply([heard])
         #expect(repeated.results == first && repeated.sessionHits == 1)
-        #expect(try old.apply([late]).results == [.slotNotOwned(Epoch(2))])
+        #expect(try old.apply([late]).results == [.refused(.slotNotOwned(Epoch(2)))])
         // A delayed duplicate is still refused after the slots return.
-        try old.apply(operation: .retainSlots(RetainSlots(slots: slots, epoch: Epoch(3))))
-        #expect(try old.apply([late]).results == [.slotNotOwned(Epoch(2))])
+        try old.apply(operation: RetainSlots(slots: slots, epoch: Epoch(3)))
+        #expect(try old.apply([late]).results == [.refused(.slotNotOwned(Epoch(2)))])
         #expect(try old.view.head(key("b"), in: photos) == nil)
         try give(4)
         // Without the session the outcome is unknown. It must never be reported as a failed
         // precondition.
         old.pass(CatalogLimits.sessionLifetime + .seconds(1))
-        #expect(try old.apply([heard]).results == [.sessionUnknown])
+        #expect(try old.apply([heard]).results == [.refused(.sessionUnknown)])
     }
 
     @Test func `a chunk in transit is neither an orphan nor unreferenced anywhere`() throws {
         var groups = try SlotMoveGroups(seed: 8)
         let old = groups.source
         try old.own([photos.slot])
-        let create = CatalogOperation.createBucket(create(photos))
+        let create = create(photos)
         #expect(try old.send(create) == .bucketCreated)
         let version = try old.version(of: photos)
         #expect(version > VersionID(rawValue: 0))
         let holder = NodeID(1)
-        try old.apply(
-            operation: .markChunksForDeletion(
-                MarkChunksForDeletion(holder: holder, chunks: [chunkKey(1)])))
+        try old.apply(operation: MarkChunksForDeletion(holder: holder, chunks: [chunkKey(1)]))
         let slots = Self.photosOnly
         let stages = [
             { try groups.prepare(slots) },
@@ -196,9 +191,10 @@ import Wire
             try stage()
             // At most one group answers for the chunk, and that group has its row.
             let answers = try [groups.source, groups.target].map {
-                try $0.view.answer(.chunkStates([chunkKey(1)]))
+                try $0.view.answer(AnyQuery(ChunkStatesQuery([chunkKey(1)])))
             }
-            for answer in answers where answer != .chunkStates([.slotNotOwned]) {
+            for answer in answers
+            where answer != .found(AnyAnswer([.slotNotOwned], to: ChunkStatesQuery.self)) {
                 guard let states = answer.found(by: ChunkStatesQuery.self),
                     case .present(let row) = states.first
                 else {
@@ -210,12 +206,11 @@ import Wire
             // A store that contacts the wrong group changes nothing.
             for group in [groups.source, groups.target]
             where try group.view.ownership(of: photos.slot)?.isOwned != true {
-                for operation in [
-                    CatalogOperation.markChunksForDeletion(
-                        MarkChunksForDeletion(holder: NodeID(2), chunks: [chunkKey(2)])),
-                    .confirmDeletions(ConfirmDeletions(node: holder, chunks: [chunkKey(1)])),
+                for operation: any Command in [
+                    MarkChunksForDeletion(holder: NodeID(2), chunks: [chunkKey(2)]),
+                    ConfirmDeletions(node: holder, chunks: [chunkKey(1)]),
                 ] {
-                    #expect(try group.apply(operation: operation) == .chunks([.slotNotOwned]))
+                    #expect(try group.verdicts(of: operation) == [.slotNotOwned])
                 }
                 #expect(
                     try group.view.oldest(in: .markedForDeletion, through: neverStale, limit: 9)
@@ -240,12 +235,11 @@ extension SlotOwnership {
         let bootstrap = try SystemTests.bootstrap()
         let groups = (0...3).map { GroupDescriptor(id: GroupID($0), voters: [NodeID(1)]) }
         try group.apply(
-            operation: .bootstrap(
-                Bootstrap(
-                    cluster: bootstrap.cluster, firstAccessKey: bootstrap.firstAccessKey,
-                    linkKey: bootstrap.linkKey, nodes: bootstrap.nodes,
-                    layout: bootstrap.layout,
-                    groupTable: GroupTable(version: 1, dividingSlotsAmong: groups))))
+            operation: Bootstrap(
+                cluster: bootstrap.cluster, firstAccessKey: bootstrap.firstAccessKey,
+                linkKey: bootstrap.linkKey, nodes: bootstrap.nodes,
+                layout: bootstrap.layout,
+                groupTable: GroupTable(version: 1, dividingSlotsAmong: groups)))
         return group
     }
 
@@ -256,7 +250,7 @@ extension SlotOwnership {
     private func ask(
         _ group: CatalogGroup, _ slots: SlotRange, to: UInt32
     ) throws -> CommandResult? {
-        try group.apply(operation: .moveSlots(MoveSlots(slots: slots, to: GroupID(to))))
+        try group.apply(operation: MoveSlots(slots: slots, to: GroupID(to)))
     }
 
     @Test func `a range across two groups becomes two moves, which a retry returns`() throws {
@@ -271,14 +265,24 @@ extension SlotOwnership {
                 id: Epoch(3), slots: Self.range(21_845, 22_000), from: GroupID(2), to: GroupID(3),
                 attempt: Epoch(3)),
         ]
-        for _ in 0..<2 { #expect(try self.ask(group, slots, to: 3) == .slotMoves(moves)) }
+        for _ in 0..<2 {
+            #expect(
+                try self.ask(group, slots, to: 3)
+                    == CommandResult(MoveSlots.Outcome.slotMoves(moves)))
+        }
         let table = unwrap(try group.view.groupTable())
         #expect(table.version == 2 && table.epoch == Epoch(3) && table.moves == moves)
-        #expect(try self.ask(group, slots, to: 1) == .moveInProgress(Epoch(3)))
-        #expect(try self.ask(group, Self.range(21_100, 21_100), to: 3) == .moveInProgress(Epoch(2)))
-        #expect(try self.ask(group, slots, to: 7) == .noSuchGroup)
-        #expect(try self.ask(group, slots, to: 0) == .noSuchGroup)
-        #expect(try self.ask(group, Self.range(0, 9), to: 1) == .slotMoves([]))
+        #expect(
+            try self.ask(group, slots, to: 1)
+                == CommandResult(MoveSlots.Outcome.moveInProgress(Epoch(3))))
+        #expect(
+            try self.ask(group, Self.range(21_100, 21_100), to: 3)
+                == CommandResult(MoveSlots.Outcome.moveInProgress(Epoch(2))))
+        #expect(try self.ask(group, slots, to: 7) == CommandResult(MoveSlots.Outcome.noSuchGroup))
+        #expect(try self.ask(group, slots, to: 0) == CommandResult(MoveSlots.Outcome.noSuchGroup))
+        #expect(
+            try self.ask(group, Self.range(0, 9), to: 1)
+                == CommandResult(MoveSlots.Outcome.slotMoves([])))
     }
 
     @Test func `each attempt gets two unique epochs, and the table changes last`()
@@ -288,35 +292,42 @@ extension SlotOwnership {
         let slots = Self.range(100, 200)
         _ = try self.ask(group, slots, to: 2)
         func advance(_ step: AdvanceSlotMove.Step) throws -> CommandResult? {
-            try group.apply(
-                operation: .advanceSlotMove(AdvanceSlotMove(id: Epoch(2), step: step)))
+            try group.apply(operation: AdvanceSlotMove(id: Epoch(2), step: step))
         }
         var move = SlotMove(
             id: Epoch(2), slots: slots, from: GroupID(1), to: GroupID(2), attempt: Epoch(3))
-        #expect(try advance(.begin(after: Epoch(2))) == .slotMoves([move]))
+        #expect(
+            try advance(.begin(after: Epoch(2)))
+                == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
         // Another leader has started an attempt since.
-        #expect(try advance(.begin(after: Epoch(2))) == .moveInProgress(Epoch(3)))
+        #expect(
+            try advance(.begin(after: Epoch(2)))
+                == CommandResult(AdvanceSlotMove.Outcome.moveInProgress(Epoch(3))))
         move.attempt = Epoch(5)
-        #expect(try advance(.begin(after: Epoch(3))) == .slotMoves([move]))
-        #expect(try advance(.end) == .slotMoves([move]))
+        #expect(
+            try advance(.begin(after: Epoch(3)))
+                == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
+        #expect(try advance(.end) == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
         #expect(
             unwrap(try group.view.groupTable()).group(owning: Slot(rawValue: 150)) == GroupID(1))
         move.stage = .dropping
-        for _ in 0..<2 { #expect(try advance(.assign) == .slotMoves([move])) }
+        for _ in 0..<2 {
+            #expect(
+                try advance(.assign) == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
+        }
         let table = unwrap(try group.view.groupTable())
         #expect(
             [99, 100, 200, 201].map { table.group(owning: Slot(rawValue: $0))?.rawValue }
                 == [1, 2, 2, 1])
         #expect(table.tally == SlotTally(.all))
-        #expect(try advance(.end) == .slotMoves([move]))
-        #expect(try advance(.end) == .noSuchSlotMove)
+        #expect(try advance(.end) == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
+        #expect(try advance(.end) == CommandResult(AdvanceSlotMove.Outcome.noSuchSlotMove))
         // Moving the slots back merges the ranges again.
         _ = try self.ask(group, slots, to: 1)
         let back = unwrap(try group.view.groupTable()).moves[0]
         #expect(back.id == Epoch(7))
         for step in [AdvanceSlotMove.Step.assign, .end] {
-            try group.apply(
-                operation: .advanceSlotMove(AdvanceSlotMove(id: back.id, step: step)))
+            try group.apply(operation: AdvanceSlotMove(id: back.id, step: step))
         }
         #expect(unwrap(try group.view.groupTable()).slots.count == 3)
     }

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Primitives
 import Testing
@@ -8,15 +8,15 @@ import Testing
     @Test func `a group that never owned a slot refuses its commands and queries`() throws {
         let group = CatalogGroup()
         try group.open(client)
-        #expect(try group.send(.createBucket(create(photos))) == .slotNotOwned(Epoch(0)))
-        #expect(try group.view.answer(.bucket(photos)) == .slotNotOwned(Epoch(0)))
+        #expect(try group.send(create(photos)) == .refused(.slotNotOwned(Epoch(0))))
+        #expect(try group.view.answer(AnyQuery(BucketQuery(photos))) == .slotNotOwned(Epoch(0)))
     }
 
     @Test func `adopting slots is idempotent within an epoch`() throws {
         let group = CatalogGroup()
-        let adopt = CatalogOperation.adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(1)))
+        let adopt = AdoptSlots(slots: photosSlots, epoch: Epoch(1))
         #expect(try group.apply(operation: adopt) == .slotsAdopted(Epoch(1)))
-        #expect(try group.apply([CatalogCommand(operation: adopt)]).batch.changes.count == 1)
+        #expect(try group.apply([CatalogCommand(adopt)]).batch.changes.count == 1)
         #expect(
             try group.view.ownership(of: photos.slot) == .owned(Epoch(1), versionBase: 0))
         #expect(try group.view.ownedSlots() == SlotTally(photosSlots))
@@ -24,37 +24,31 @@ import Testing
 
     @Test func `slots can't be adopted, retained or released in a stale epoch`() throws {
         let group = CatalogGroup()
-        try group.apply(operation: .adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(1))))
-        try group.apply(operation: .retainSlots(RetainSlots(slots: photosSlots, epoch: Epoch(3))))
+        try group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(1)))
+        try group.apply(operation: RetainSlots(slots: photosSlots, epoch: Epoch(3)))
         #expect(
-            try group.apply(
-                operation: .adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(2))))
+            try group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(2)))
                 == .staleEpoch(Epoch(3)))
         #expect(
-            try group.apply(
-                operation: .releaseSlots(ReleaseSlots(slots: photosSlots, epoch: Epoch(2))))
+            try group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
                 == .staleEpoch(Epoch(3)))
         #expect(
-            try group.apply(
-                operation: .retainSlots(RetainSlots(slots: photosSlots, epoch: Epoch(2))))
+            try group.apply(operation: RetainSlots(slots: photosSlots, epoch: Epoch(2)))
                 == .staleEpoch(Epoch(3)))
         #expect(
-            try group.apply(
-                operation: .releaseSlots(ReleaseSlots(slots: photosSlots, epoch: Epoch(3))))
+            try group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(3)))
                 == .staleEpoch(Epoch(3)))
     }
 
     @Test func `released slots can't be adopted again in the same epoch`() throws {
         let group = CatalogGroup()
-        try group.apply(operation: .adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(1))))
-        let release = CatalogOperation.releaseSlots(
-            ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
+        try group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(1)))
+        let release = ReleaseSlots(slots: photosSlots, epoch: Epoch(2))
         #expect(
             try group.apply(operation: release)
                 == .slotsReleased(Epoch(2), versionFloor: group.index.rawValue))
         #expect(
-            try group.apply(
-                operation: .adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(2))))
+            try group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(2)))
                 == .staleEpoch(Epoch(2)))
         // A repeated release returns the same floor.
         #expect(
@@ -67,20 +61,18 @@ import Testing
         let last = unwrap(try old.view.head(key("a"), in: photos)).version
         guard
             case .slotsReleased(_, let floor) = try old.apply(
-                operation: .releaseSlots(ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
+                operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(2))
             )?.read(as: ReleaseSlots.Outcome.self)
         else {
             Issue.record("the slots were not released")
             return
         }
         let new = CatalogGroup(GroupID(2))
+        try new.apply(operation: ClearImport(slots: photosSlots, epoch: Epoch(2)))
         try new.apply(
-            operation: .clearImport(ClearImport(slots: photosSlots, epoch: Epoch(2))))
-        try new.apply(
-            operation: .adoptSlots(
-                AdoptSlots(slots: photosSlots, epoch: Epoch(2), versionFloor: floor)))
+            operation: AdoptSlots(slots: photosSlots, epoch: Epoch(2), versionFloor: floor))
         try new.open(client)
-        try new.send(.createBucket(create(photos)))
+        try new.send(create(photos))
         let bucketVersion = try new.version(of: photos)
         #expect(bucketVersion > last)
         try new.send(put("a", sealedFor: bucketVersion))
@@ -90,21 +82,18 @@ import Testing
     @Test func `a change of ownership invalidates cached answers for the slots`() throws {
         let group = CatalogGroup()
         let adopted = try group.apply([
-            CatalogCommand(
-                operation: .adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(1))))
+            CatalogCommand(AdoptSlots(slots: photosSlots, epoch: Epoch(1)))
         ])
         #expect(adopted.invalidations == [.slots(photosSlots)])
-        let release = CatalogCommand(
-            operation: .releaseSlots(ReleaseSlots(slots: photosSlots, epoch: Epoch(2))))
+        let release = CatalogCommand(ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
         #expect(try group.apply([release]).invalidations == [.slots(photosSlots)])
     }
 
     @Test func `slots that were never owned cannot be released`() throws {
         let group = CatalogGroup()
         #expect(
-            try group.apply(
-                operation: .releaseSlots(ReleaseSlots(slots: photosSlots, epoch: Epoch(1))))
-                == .slotNotOwned(Epoch(0)))
+            try group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(1)))
+                == .refused(.slotNotOwned(Epoch(0))))
     }
 
     @Test func `a new table assigns every slot to exactly one group`() {

@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
@@ -34,13 +34,12 @@ import Wire
     @Test func `only an edge sets its ports, and the operator's changes keep them`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        try group.apply(operation: .bootstrap(bootstrap))
+        try group.apply(operation: bootstrap)
         let (node, ports) = (bootstrap.nodes[0], EdgePorts(http: 80, https: nil))
         let set = SetEdgePorts(ports, of: node.id)
         #expect(set.proposer == .node(node.id))
-        #expect(
-            try group.apply(operation: AnyCommand(set)) == .init(SetEdgePorts.Outcome.edgePortsSet))
-        #expect(try group.apply(operation: .registerNode(node.with(.draining))) == .nodeRegistered)
+        #expect(try group.apply(operation: set) == .init(SetEdgePorts.Outcome.edgePortsSet))
+        #expect(try group.apply(operation: RegisterNode(node.with(.draining))) == .nodeRegistered)
         let stored = try #require(try group.view.node(node.id))
         #expect(stored.edgePorts == ports && stored.descriptor.state == .draining)
     }
@@ -52,24 +51,24 @@ import Wire
     func `a node sets its own address, if it is well formed`(address: String, isSet: Bool) throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        try group.apply(operation: .bootstrap(bootstrap))
+        try group.apply(operation: bootstrap)
         let node = bootstrap.nodes[0]
         let set = SetNodeAddress(address, of: node.id)
         #expect(set.proposer == .node(node.id))
-        try group.apply(operation: AnyCommand(set))
+        try group.apply(operation: set)
         #expect(try group.view.node(node.id)?.address == (isSet ? address : node.address))
     }
 
     @Test func `the version rises only when all nodes support it, and never falls`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        try group.apply(operation: .bootstrap(bootstrap))
+        try group.apply(operation: bootstrap)
         let (nodes, next) = (bootstrap.nodes.map(\.id), ClusterVersion(2))
         #expect(try group.decide(RaiseClusterVersion(to: next)) == .nodesBehind(nodes))
         for node in nodes { _ = try group.decide(SetNodeVersion(next, of: node)) }
         #expect(try group.decide(SetNodeVersion(.first, of: nodes[0])) == .nodeVersionSet)
         #expect(try group.decide(RaiseClusterVersion(to: next)) == .nodesBehind([nodes[0]]))
-        try group.apply(operation: .registerNode(bootstrap.nodes[0].with(.removed)))
+        try group.apply(operation: RegisterNode(bootstrap.nodes[0].with(.removed)))
         #expect(try group.decide(RaiseClusterVersion(to: next)) == .clusterVersion(next))
         #expect(try group.decide(RaiseClusterVersion(to: .first)) == .clusterVersion(next))
         #expect(try group.decide(SetNodeVersion(.first, of: nodes[1])) == .nodeVersionRefused)
@@ -78,55 +77,66 @@ import Wire
     @Test func `a cluster is bootstrapped once`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        #expect(try group.view.answer(.cluster) == .absent)
-        #expect(try group.apply(operation: .bootstrap(bootstrap)) == .bootstrapped)
-        #expect(
-            try group.apply(operation: .bootstrap(bootstrap))
-                == .alreadyBootstrapped(bootstrap.cluster))
+        #expect(try group.view.answer(AnyQuery(ClusterQuery())) == .absent)
+        #expect(try group.apply(operation: bootstrap) == .bootstrapped)
+        #expect(try group.apply(operation: bootstrap) == .alreadyBootstrapped(bootstrap.cluster))
         #expect(try group.view.nodes() == bootstrap.nodes)
-        #expect(try group.view.answer(.groupTable) == .groupTable(bootstrap.groupTable))
         #expect(
-            try group.view.answer(.linkKeys).withoutSecrets
-                == .linkKeys([bootstrap.linkKey.withoutPrivateKey]))
+            try group.view.answer(AnyQuery(GroupTableQuery()))
+                == .found(AnyAnswer(bootstrap.groupTable, to: GroupTableQuery.self)))
+        #expect(
+            try group.view.answer(AnyQuery(LinkKeysQuery())).withoutSecrets
+                == .found(AnyAnswer([bootstrap.linkKey.withoutPrivateKey], to: LinkKeysQuery.self)))
     }
 
     @Test func `only tables newer than the known versions are returned`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        #expect(try group.view.answer(.tables(known: TableVersions())) == .absent)
-        try group.apply(operation: .bootstrap(bootstrap))
+        #expect(try group.view.answer(AnyQuery(TablesQuery(known: TableVersions()))) == .absent)
+        try group.apply(operation: bootstrap)
         let nodes = ClusterTables.Nodes(version: 1, records: bootstrap.nodes)
         #expect(
-            try group.view.answer(.tables(known: TableVersions()))
-                == .tables(
-                    ClusterTables(
-                        layout: bootstrap.layout, groupTable: bootstrap.groupTable, nodes: nodes)))
+            try group.view.answer(AnyQuery(TablesQuery(known: TableVersions())))
+                == .found(
+                    AnyAnswer(
+                        ClusterTables(
+                            layout: bootstrap.layout, groupTable: bootstrap.groupTable, nodes: nodes
+                        ), to: TablesQuery.self)))
         var known = TableVersions(
             layout: bootstrap.layout.version, groupTable: bootstrap.groupTable.version, nodes: 1)
-        #expect(try group.view.answer(.tables(known: known)) == .tables(ClusterTables()))
-        #expect(CatalogAnswer.tables(ClusterTables()).encoded.count == 7)
+        #expect(
+            try group.view.answer(AnyQuery(TablesQuery(known: known)))
+                == .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)))
+        #expect(
+            CatalogAnswer.found(AnyAnswer(ClusterTables(), to: TablesQuery.self)).encoded.count == 7
+        )
 
         // Registering an identical record isn't a change.
-        try group.apply(operation: .registerNode(bootstrap.nodes[0]))
-        #expect(try group.view.answer(.tables(known: known)) == .tables(ClusterTables()))
+        try group.apply(operation: RegisterNode(bootstrap.nodes[0]))
+        #expect(
+            try group.view.answer(AnyQuery(TablesQuery(known: known)))
+                == .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)))
         let drained = bootstrap.nodes[0].with(.draining)
-        try group.apply(operation: .registerNode(drained))
+        try group.apply(operation: RegisterNode(drained))
         let changed = ClusterTables.Nodes(
             version: 2, records: [drained] + bootstrap.nodes.dropFirst())
         #expect(
-            try group.view.answer(.tables(known: known)) == .tables(ClusterTables(nodes: changed)))
+            try group.view.answer(AnyQuery(TablesQuery(known: known)))
+                == .found(AnyAnswer(ClusterTables(nodes: changed), to: TablesQuery.self)))
         // A requester that is ahead of a stale leader isn't sent older tables.
         known.nodes = 3
-        #expect(try group.view.answer(.tables(known: known)) == .tables(ClusterTables()))
+        #expect(
+            try group.view.answer(AnyQuery(TablesQuery(known: known)))
+                == .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)))
     }
 
     @Test func `the first access key is kept until it is delivered`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        try group.apply(operation: .bootstrap(bootstrap))
+        try group.apply(operation: bootstrap)
         #expect(try group.view.cluster()?.firstAccessKey == bootstrap.firstAccessKey)
         for _ in 0..<2 {
-            #expect(try group.apply(operation: .finishBootstrap) == .bootstrapFinished)
+            #expect(try group.apply(operation: FinishBootstrap()) == .bootstrapFinished)
             #expect(
                 try group.view.cluster()
                     == Cluster(
@@ -136,9 +146,9 @@ import Wire
 
     @Test func `a node ID is never reused`() throws {
         let group = CatalogGroup(.system)
-        try group.apply(operation: .bootstrap(try Self.bootstrap()))
-        func record(_ id: UInt32, _ state: NodeState = .active) -> CatalogOperation {
-            .registerNode(
+        try group.apply(operation: try Self.bootstrap())
+        func record(_ id: UInt32, _ state: NodeState = .active) -> RegisterNode {
+            RegisterNode(
                 NodeRecord(
                     descriptor: NodeDescriptor(id: NodeID(id), zone: "z", state: state),
                     address: "h:1", roles: .store))
@@ -155,27 +165,30 @@ import Wire
         let group = CatalogGroup(.system)
         func register(_ address: String, _ state: NodeState = .active) throws -> CommandResult? {
             try group.apply(
-                operation: .registerNode(
+                operation: RegisterNode(
                     NodeRecord(
                         descriptor: NodeDescriptor(id: NodeID(1), zone: "z", state: state),
                         address: address, roles: .all)))
         }
-        #expect(try register("a:1") == .nodeRegistered)
-        #expect(try register("a:1") == .nodeRegistered)
-        #expect(try register("b:1") == .nodeIdentityUsed)
-        #expect(try register("a:1", .draining) == .nodeRegistered)
+        #expect(try register("a:1") == CommandResult(RegisterNode.Outcome.nodeRegistered))
+        #expect(try register("a:1") == CommandResult(RegisterNode.Outcome.nodeRegistered))
+        #expect(try register("b:1") == CommandResult(RegisterNode.Outcome.nodeIdentityUsed))
+        #expect(
+            try register("a:1", .draining) == CommandResult(RegisterNode.Outcome.nodeRegistered))
         #expect(try group.view.nodes().map(\.descriptor.state) == [.draining])
     }
 
     @Test func `a configuration is stored together with its applied position`() throws {
         let group = CatalogGroup(.system)
-        #expect(try group.view.answer(.configuration) == .absent)
-        try group.apply(operation: .finishBootstrap)
+        #expect(try group.view.answer(AnyQuery(ConfigurationQuery())) == .absent)
+        try group.apply(operation: FinishBootstrap())
         let before = try #require(try group.view.applied())
         let applied = try group.catalog.applyConfiguration(
             [1, 2, 3], at: before.index.next, term: before.term, reading: group.store)
         try group.store.write(applied.batch, .unlogged)
-        #expect(try group.view.answer(.configuration) == .configuration([1, 2, 3]))
+        #expect(
+            try group.view.answer(AnyQuery(ConfigurationQuery()))
+                == .found(AnyAnswer([1, 2, 3], to: ConfigurationQuery.self)))
         #expect(try group.view.applied()?.index == before.index.next)
         #expect(try group.view.applied()?.time == before.time)
     }
@@ -183,32 +196,29 @@ import Wire
     @Test func `a layout replaces only the expected version`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        try group.apply(operation: .bootstrap(bootstrap))
+        try group.apply(operation: bootstrap)
         let next = try LayoutBuilder.build(
             version: LayoutVersion(2), nodes: bootstrap.layout.nodes, partitionBits: 6)
-        let set = CatalogOperation.setLayout(
-            SetLayout(expected: LayoutVersion(1), layout: next))
+        let set = SetLayout(expected: LayoutVersion(1), layout: next)
         #expect(try group.apply(operation: set) == .layoutSet(LayoutVersion(2)))
         #expect(try group.apply(operation: set) == .layoutSet(LayoutVersion(2)))
         let stale = try LayoutBuilder.build(
             version: LayoutVersion(3), nodes: bootstrap.layout.nodes, partitionBits: 6)
         #expect(
-            try group.apply(
-                operation: .setLayout(SetLayout(expected: LayoutVersion(1), layout: stale)))
+            try group.apply(operation: SetLayout(expected: LayoutVersion(1), layout: stale))
                 == .layoutChanged(current: LayoutVersion(2)))
     }
 
     @Test func `a group table replaces only the expected version`() throws {
         let group = CatalogGroup(.system)
         let table = GroupTable(version: 1, groups: [], slots: [])
-        let set = CatalogOperation.setGroupTable(SetGroupTable(expected: 0, table: table))
+        let set = SetGroupTable(expected: 0, table: table)
         #expect(try group.apply(operation: set) == .groupTableSet(version: 1))
         #expect(try group.apply(operation: set) == .groupTableSet(version: 1))
         #expect(
             try group.apply(
-                operation: .setGroupTable(
-                    SetGroupTable(
-                        expected: 0, table: GroupTable(version: 2, groups: [], slots: []))))
+                operation: SetGroupTable(
+                    expected: 0, table: GroupTable(version: 2, groups: [], slots: [])))
                 == .groupTableChanged(current: 1))
     }
 
@@ -218,14 +228,14 @@ import Wire
         throws
     {
         let bootstrap = try Self.bootstrap()
-        let operations: [CatalogOperation] = [
-            .setLayout(SetLayout(expected: .none, layout: bootstrap.layout)),
-            .setGroupTable(SetGroupTable(expected: 0, table: bootstrap.groupTable)),
-            .registerNode(bootstrap.nodes[0]), .openSession(client),
-            .createAccessKey(bootstrap.firstAccessKey),
-            .deleteAccessKey(bootstrap.firstAccessKey.id),
-            .setAccessKeyState(bootstrap.firstAccessKey.id, .active),
-            .addLinkKey(bootstrap.linkKey), .removeLinkKey(id: "1"),
+        let operations: [AnyCommand] = [
+            AnyCommand(SetLayout(expected: .none, layout: bootstrap.layout)),
+            AnyCommand(SetGroupTable(expected: 0, table: bootstrap.groupTable)),
+            AnyCommand(RegisterNode(bootstrap.nodes[0])), AnyCommand(OpenSession(client)),
+            AnyCommand(CreateAccessKey(bootstrap.firstAccessKey)),
+            AnyCommand(DeleteAccessKey(bootstrap.firstAccessKey.id)),
+            AnyCommand(SetAccessKeyState(id: bootstrap.firstAccessKey.id, state: .active)),
+            AnyCommand(AddLinkKey(bootstrap.linkKey)), AnyCommand(RemoveLinkKey(id: "1")),
         ]
         let proposers: [CommandProposer] =
             [.operator, .leader, .operator, .edge] + Array(repeating: .operator, count: 5)
@@ -249,13 +259,13 @@ import Wire
                 id: "key-\(number)", algorithm: .rsa, publicKey: [byte], wrappedPrivateKey: [2])
         }
         for number in 0..<CatalogLimits.linkKeys {
-            #expect(try group.apply(operation: .addLinkKey(linkKey(number))) == .linkKeyAdded)
+            #expect(try group.apply(operation: AddLinkKey(linkKey(number))) == .linkKeyAdded)
         }
-        #expect(try group.apply(operation: .addLinkKey(linkKey(0))) == .linkKeyAdded)
-        #expect(try group.apply(operation: .addLinkKey(linkKey(0, public: 9))) == .linkKeyTaken)
-        #expect(try group.apply(operation: .addLinkKey(linkKey(1_000))) == .limitReached)
-        #expect(try group.apply(operation: .removeLinkKey(id: "key-0")) == .linkKeyRemoved)
-        #expect(try group.apply(operation: .addLinkKey(linkKey(1_000))) == .linkKeyAdded)
+        #expect(try group.apply(operation: AddLinkKey(linkKey(0))) == .linkKeyAdded)
+        #expect(try group.apply(operation: AddLinkKey(linkKey(0, public: 9))) == .linkKeyTaken)
+        #expect(try group.apply(operation: AddLinkKey(linkKey(1_000))) == .limitReached)
+        #expect(try group.apply(operation: RemoveLinkKey(id: "key-0")) == .linkKeyRemoved)
+        #expect(try group.apply(operation: AddLinkKey(linkKey(1_000))) == .linkKeyAdded)
     }
 
     @Test func `an owner's link key covers only its own prefixes`() throws {
@@ -273,9 +283,9 @@ import Wire
 
     @Test func `only group 0 accepts system commands, and it refuses data commands`() throws {
         let data = try CatalogGroup.withBucket()
-        #expect(try data.apply(operation: .finishBootstrap) == .wrongGroup)
+        #expect(try data.apply(operation: FinishBootstrap()) == .refused(.wrongGroup))
         let system = CatalogGroup(.system)
         try system.open(client)
-        #expect(try system.send(put("a")) == .wrongGroup)
+        #expect(try system.send(put("a")) == .refused(.wrongGroup))
     }
 }

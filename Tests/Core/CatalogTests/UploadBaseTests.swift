@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Placement
 import Primitives
 import Testing

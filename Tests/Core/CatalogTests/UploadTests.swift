@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
@@ -50,15 +50,14 @@ import Wire
 
     static func putPart(
         _ upload: UploadName, _ number: Int, _ chunks: [ChunkReference], tag name: String = "p"
-    ) -> CatalogOperation {
-        .putPart(
-            PutPart(
-                upload: upload, number: unwrap(PartNumber(number)),
-                size: chunks.reduce(0) { $0 + UInt64($1.plainLength) }, etag: tag(name),
-                source: .content(
-                    ObjectContent(
-                        .chunks(chunks), placedBy: LayoutVersion(1), sealedFor: photosVersion,
-                        oldestSealed: neverStale))))
+    ) -> PutPart {
+        PutPart(
+            upload: upload, number: unwrap(PartNumber(number)),
+            size: chunks.reduce(0) { $0 + UInt64($1.plainLength) }, etag: tag(name),
+            source: .content(
+                ObjectContent(
+                    .chunks(chunks), placedBy: LayoutVersion(1), sealedFor: photosVersion,
+                    oldestSealed: neverStale)))
     }
 
     private func open(
@@ -67,7 +66,7 @@ import Wire
         let open = OpenUpload(
             bucket: photos, key: key(text), sealedFor: photosVersion,
             attributes: ObjectAttributes(contentType: "video/mp4"), isImplicit: isImplicit)
-        let opened = try group.send(.openUpload(open))?.read(as: OpenUpload.Outcome.self)
+        let opened = try group.send(open)?.read(as: OpenUpload.Outcome.self)
         guard case .uploadOpened(let id) = opened else {
             Issue.record("an upload was not opened")
             return Self.upload
@@ -78,11 +77,10 @@ import Wire
     private func complete(
         _ name: UploadName, _ text: String = "big", revision: UInt64, _ parts: [(Int, UInt64)],
         leftOut: [Int] = [], if precondition: ObjectPrecondition = .none
-    ) -> CatalogOperation {
-        .completeUpload(
-            CompleteUpload(
-                upload: name, key: key(text), revision: revision, parts: Self.table(parts),
-                leftOut: Self.set(leftOut), etag: tag("whole"), precondition: precondition))
+    ) -> CompleteUpload {
+        CompleteUpload(
+            upload: name, key: key(text), revision: revision, parts: Self.table(parts),
+            leftOut: Self.set(leftOut), etag: tag("whole"), precondition: precondition)
     }
 
     private func references(_ group: CatalogGroup, _ number: UInt64) throws -> UInt64? {
@@ -103,7 +101,7 @@ import Wire
 
         let result = try group.send(self.complete(name, revision: 2, [(1, 200), (2, 100)]))
         let version = VersionID(index: group.index, ordinal: 0)
-        #expect(result == .stored(version, at: group.time))
+        #expect(result == CommandResult(CompleteUpload.Outcome.stored(version, at: group.time)))
         let head = unwrap(try group.view.head(key("big"), in: photos))
         #expect(head.size == 300)
         #expect(head.attributes.contentType == "video/mp4")
@@ -130,7 +128,9 @@ import Wire
             ])
             #expect(
                 applied.results == [
-                    .stored(VersionID(index: group.index, ordinal: 0), at: group.time)
+                    CommandResult(
+                        CompleteUpload.Outcome.stored(
+                            VersionID(index: group.index, ordinal: 0), at: group.time))
                 ])
             return applied.batch.changes.count
         }
@@ -172,7 +172,7 @@ import Wire
         let unreferenced = unwrap(
             try group.view.unreferencedManifests(before: group.time, limit: 5).first)
         #expect(
-            try group.apply(operation: .sweepManifest(unreferenced))
+            try group.apply(operation: SweepManifest(unreferenced))
                 == .manifestSwept(isDone: false))
         #expect(try self.references(group, 16) == 0)
         #expect(try self.references(group, 17) == 1)
@@ -180,7 +180,7 @@ import Wire
         #expect(try self.references(group, 39) == 0)
         #expect(try self.references(group, 40) == 1)
         #expect(
-            try group.apply(operation: .sweepManifest(unreferenced)) == .manifestSwept(isDone: true)
+            try group.apply(operation: SweepManifest(unreferenced)) == .manifestSwept(isDone: true)
         )
     }
 
@@ -219,11 +219,14 @@ import Wire
             try group.send(self.complete(name, "other", revision: 1, [(1, 100)]))
                 == .noSuchUpload)
         #expect(
-            try group.view.answer(.upload(name))
-                == .completedUpload(
-                    CompletedUpload(
-                        key: key("big"), version: version, completed: time, size: 100,
-                        etag: tag("whole"), sha256: nil, checksums: [])))
+            try group.view.answer(AnyQuery(UploadQuery(name)))
+                == .found(
+                    AnyAnswer(
+                        .completed(
+                            CompletedUpload(
+                                key: key("big"), version: version, completed: time, size: 100,
+                                etag: tag("whole"), sha256: nil, checksums: [])),
+                        to: UploadQuery.self)))
         #expect(try group.send(Self.putPart(name, 2, [chunk(2)])) == .noSuchUpload)
         group.pass(CatalogLimits.completedUploadLifetime)
         try group.open(client)
@@ -259,15 +262,14 @@ import Wire
         try group.send(Self.putPart(inner, 1, [chunk(1)]))
         try group.send(Self.putPart(inner, 2, [chunk(2)]))
         #expect(try group.view.uploads(ListUploads(bucket: photos)).entries.map(\.id) == [name.id])
-        func put(into outer: UploadName, _ id: UploadID, revision: UInt64) -> CatalogOperation {
-            .putPart(
-                PutPart(
-                    upload: outer, number: .min, size: 200, etag: tag("p"),
-                    source: .upload(id, revision: revision, Self.table([(1, 100), (2, 100)]))))
+        func put(into outer: UploadName, _ id: UploadID, revision: UInt64) -> PutPart {
+            PutPart(
+                upload: outer, number: .min, size: 200, etag: tag("p"),
+                source: .upload(id, revision: revision, Self.table([(1, 100), (2, 100)])))
         }
         #expect(
             try group.send(put(into: name, inner.id, revision: 1)) == .uploadChanged(revision: 2))
-        #expect(try group.send(put(into: inner, inner.id, revision: 2)) == .malformed)
+        #expect(try group.send(put(into: inner, inner.id, revision: 2)) == .refused(.malformed))
         #expect(try group.send(put(into: name, name.id, revision: 0)) == .noSuchUpload)
         try group.send(put(into: name, inner.id, revision: 2))
         try group.send(self.complete(name, revision: 1, [(1, 200)]))
@@ -295,14 +297,15 @@ import Wire
         for name in found {
             let abort = AbortUpload(upload: name, untouchedSince: bound)
             #expect(
-                try group.apply(operation: .abortUpload(abort))
-                    == (name == silent ? .uploadAborted : .uploadActive))
+                try group.apply(operation: abort)
+                    == (name == silent
+                        ? CommandResult(AbortUpload.Outcome.uploadAborted)
+                        : CommandResult(AbortUpload.Outcome.uploadActive)))
         }
         try group.sweep()
         #expect(try self.references(group, 1) == 0)
         #expect(try self.references(group, 2) == 1)
-        #expect(
-            try group.apply(operation: .abortUpload(AbortUpload(upload: silent))) == .noSuchUpload)
+        #expect(try group.apply(operation: AbortUpload(upload: silent)) == .noSuchUpload)
     }
 
     @Test func `deleting a bucket aborts its uploads, which its successor doesn't see`()
@@ -311,8 +314,8 @@ import Wire
         let group = try CatalogGroup.withBucket()
         let name = try self.open(group)
         try group.send(Self.putPart(name, 1, [chunk(1)]))
-        #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
-        #expect(try group.send(.createBucket(create(photos))) == .bucketCreated)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
+        #expect(try group.send(create(photos)) == .bucketCreated)
         #expect(try group.send(Self.putPart(name, 2, [chunk(2)])) == .noSuchUpload)
         #expect(try group.view.uploads(ListUploads(bucket: photos)).entries.isEmpty)
         try group.sweep()
@@ -357,14 +360,13 @@ import Wire
     @Test func `a chunk is found by its fingerprint only while it is referenced`() throws {
         let group = try CatalogGroup.withBucket()
         let fingerprint = RandomOperations.fingerprints[1]
-        func put(_ text: String, _ deduplication: Deduplication) -> CatalogOperation {
-            .putObject(
-                PutObject(
-                    bucket: photos, key: key(text), size: 100, etag: tag("e"),
-                    content: ObjectContent(
-                        .chunks([chunk(1)]), placedBy: LayoutVersion(1), sealedFor: photosVersion,
-                        oldestSealed: neverStale,
-                        deduplication: deduplication)))
+        func put(_ text: String, _ deduplication: Deduplication) -> PutObject {
+            PutObject(
+                bucket: photos, key: key(text), size: 100, etag: tag("e"),
+                content: ObjectContent(
+                    .chunks([chunk(1)]), placedBy: LayoutVersion(1), sealedFor: photosVersion,
+                    oldestSealed: neverStale,
+                    deduplication: deduplication))
         }
         #expect(
             try group.send(put("b", Deduplication(shared: [0])))
@@ -374,8 +376,11 @@ import Wire
         try group.send(put("a", Deduplication(entries: [entry])))
         #expect(
             try group.view.answer(
-                .deduplicated(photos, [RandomOperations.fingerprints[2], fingerprint]))
-                == .deduplicated([nil, chunk(1)]))
+                AnyQuery(
+                    DeduplicatedChunksQuery(
+                        [RandomOperations.fingerprints[2], fingerprint], in: photos)))
+                == .found(
+                    AnyAnswer(FoundChunks([nil, chunk(1)]), to: DeduplicatedChunksQuery.self)))
         try group.send(put("b", Deduplication(shared: [0])))
         #expect(try self.references(group, 1) == 2)
         try group.send(delete("a"))
@@ -391,7 +396,7 @@ import Wire
             let group = try CatalogGroup.withBucket()
             group.histories = SeededGenerator(seed: seed)
             let open = OpenUpload(bucket: photos, key: key("u"), sealedFor: photosVersion)
-            let outcome = try group.send(AnyCommand(open))?.read(as: OpenUpload.Outcome.self)
+            let outcome = try group.send(open)?.read(as: OpenUpload.Outcome.self)
             guard case .uploadOpened(let id) = outcome else { throw CancellationError() }
             try group.send(put("a"))
             if let earlier {

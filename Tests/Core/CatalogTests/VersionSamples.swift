@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Primitives
 
 /// Sample commands, queries and answers about versions, for format tests.
@@ -8,27 +7,32 @@ enum VersionSamples {
     private static let name = VersionName.number(id)
     private static let time = Timestamp(milliseconds: 5)
 
-    static let operations: [CatalogOperation] = [
-        .setVersioning(photos, .suspended), .setVersionLifetime(photos, .seconds(86_400)),
-        .setVersionLifetime(photos, nil),
+    static let operations: [AnyCommand] = [
+        AnyCommand(SetVersioning(bucket: photos, versioning: .suspended)),
+        AnyCommand(SetVersionExpiry(bucket: photos, lifetime: .seconds(86_400))),
+        AnyCommand(SetVersionExpiry(bucket: photos, lifetime: nil)),
         AnyCommand(QueueVersionExpiry(bucket: photos, pauseSeconds: 3_600)),
-        .deleteVersion(DeleteVersion(bucket: photos, key: key("a"), version: .null)),
-        .deleteVersion(DeleteVersion(bucket: photos, key: key("a"), version: name)),
-        .expireVersions(ExpireVersions(bucket: photos, key: key("a"))),
+        AnyCommand(DeleteVersion(bucket: photos, key: key("a"), version: .null)),
+        AnyCommand(DeleteVersion(bucket: photos, key: key("a"), version: name)),
+        AnyCommand(ExpireVersions(bucket: photos, key: key("a"))),
     ]
 
     static let results: [CommandResult] = [
-        .versioningSet, .objectHidden(by: id), .versionDeleted(wasMarker: true),
-        .versionsExpired(isDone: false),
+        CommandResult(SetVersionExpiry.Outcome.versioningSet),
+        CommandResult(DeleteObject.Outcome.objectHidden(by: id)),
+        CommandResult(DeleteVersion.Outcome.versionDeleted(wasMarker: true)),
+        CommandResult(ExpireVersions.Outcome.versionsExpired(isDone: false)),
     ]
 
-    static let queries: [CatalogQuery] = [
-        .version(photos, key("a"), name, withManifest: true),
-        .version(photos, key("a"), .null, withManifest: false),
-        .versions(
-            ListVersions(
-                bucket: photos, prefix: [1], delimiter: [2], start: .after([3], name), limit: 4)),
-        .versions(ListVersions(bucket: photos, start: .after([3], .null))),
+    static let queries: [AnyQuery] = [
+        AnyQuery(VersionQuery(name, of: key("a"), in: photos, withManifest: true)),
+        AnyQuery(VersionQuery(.null, of: key("a"), in: photos, withManifest: false)),
+        AnyQuery(
+            VersionsQuery(
+                ListVersions(
+                    bucket: photos, prefix: [1], delimiter: [2], start: .after([3], name), limit: 4)
+            )),
+        AnyQuery(VersionsQuery(ListVersions(bucket: photos, start: .after([3], .null)))),
     ]
 
     static func answers(_ object: ListedObject) -> [CatalogAnswer] {
@@ -38,10 +42,12 @@ enum VersionSamples {
             ListedVersion(isLatest: false, content: .object(object)),
         ]
         return [
-            .deleteMarker(id, at: time),
-            .versions(
-                VersionPage(
-                    versions.map { .entry($0) } + [.commonPrefix([1])], next: .after([2], .null))),
+            .found(AnyAnswer(.deleteMarker(id, at: time), to: VersionQuery.self)),
+            .found(
+                AnyAnswer(
+                    VersionPage(
+                        versions.map { .entry($0) } + [.commonPrefix([1])], next: .after([2], .null)
+                    ), to: VersionsQuery.self)),
         ]
     }
 }

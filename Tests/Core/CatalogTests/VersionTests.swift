@@ -1,5 +1,5 @@
 import Catalog
-import CatalogNames
+import CatalogSupport
 import OrderedStorage
 import Primitives
 import Testing
@@ -8,7 +8,8 @@ import Testing
     /// Returns a group whose bucket has versioning enabled.
     private static func keeping() throws -> CatalogGroup {
         let group = try CatalogGroup.withBucket()
-        #expect(try group.send(.setVersioning(photos, .enabled)) == .versioningSet)
+        #expect(
+            try group.send(SetVersioning(bucket: photos, versioning: .enabled)) == .versioningSet)
         return group
     }
 
@@ -21,12 +22,12 @@ import Testing
         return VersionName(of: version)
     }
 
-    private static func remove(_ text: String, _ version: VersionName) -> CatalogOperation {
-        .deleteVersion(DeleteVersion(bucket: photos, key: key(text), version: version))
+    private static func remove(_ text: String, _ version: VersionName) -> DeleteVersion {
+        DeleteVersion(bucket: photos, key: key(text), version: version)
     }
 
-    private static func expire(_ text: String) -> CatalogOperation {
-        .expireVersions(ExpireVersions(bucket: photos, key: key(text)))
+    private static func expire(_ text: String) -> ExpireVersions {
+        ExpireVersions(bucket: photos, key: key(text))
     }
 
     /// Lists versions by key and newest first. Delete markers have no ETag.
@@ -48,13 +49,15 @@ import Testing
         #expect(try Self.listed(group).map(\.tag) == [tag("t2")])
         #expect(try group.send(delete("a")) == .objectDeleted(existed: true))
         #expect(try Self.listed(group).isEmpty)
-        #expect(try group.send(.setVersioning(photos, .never)) == .malformed)
+        #expect(
+            try group.send(SetVersioning(bucket: photos, versioning: .never))
+                == .refused(.malformed))
     }
 
     @Test func `an object from before versioning is kept as the null version`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", tag: "t1"))
-        try group.send(.setVersioning(photos, .enabled))
+        try group.send(SetVersioning(bucket: photos, versioning: .enabled))
         let second = try Self.name(group.send(put("a", tag: "t2")))
         #expect(second != .null)
         #expect(try Self.listed(group).map(\.name) == [second, .null])
@@ -66,7 +69,7 @@ import Testing
     {
         let group = try Self.keeping()
         let first = try Self.name(group.send(put("a", tag: "t1")))
-        try group.send(.setVersioning(photos, .suspended))
+        try group.send(SetVersioning(bucket: photos, versioning: .suspended))
         for name in ["t2", "t3"] { try group.send(put("a", tag: name)) }
         #expect(try Self.listed(group).map(\.tag) == [tag("t3"), tag("t1")])
         // The delete marker is the null version now.
@@ -101,18 +104,18 @@ import Testing
             Issue.record("nothing was hidden")
             return
         }
-        #expect(try group.send(.deleteBucket(photos)) == .bucketNotEmpty)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketNotEmpty)
         try group.send(Self.remove("a", name))
-        #expect(try group.send(.deleteBucket(photos)) == .bucketNotEmpty)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketNotEmpty)
         try group.send(Self.remove("a", VersionName(of: marker)))
-        #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
     }
 
     @Test func `the null version can't be addressed by its number`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a"))
         let id = unwrap(try group.view.head(key("a"), in: photos)).version
-        try group.send(.setVersioning(photos, .enabled))
+        try group.send(SetVersioning(bucket: photos, versioning: .enabled))
         try group.send(put("a"))
         #expect(
             try group.view.version(.number(id.numbered), of: key("a"), in: photos) == nil)
@@ -126,7 +129,7 @@ import Testing
         for limit in 1...4 {
             let group = try CatalogGroup.withBucket()
             for name in ["a", "b"] { try group.send(put(name)) }
-            try group.send(.setVersioning(photos, .enabled))
+            try group.send(SetVersioning(bucket: photos, versioning: .enabled))
             for _ in 0..<3 {
                 for name in ["a", "b", "c"] { try group.send(put(name)) }
                 try group.send(delete("b"))
@@ -140,16 +143,14 @@ import Testing
                 met += page.entries.map { VersionName(of: $0.id) }
                 for version in page.entries {
                     let name = VersionName(of: version.id)
-                    try group.send(
-                        .deleteVersion(
-                            DeleteVersion(bucket: photos, key: version.key, version: name)))
+                    try group.send(DeleteVersion(bucket: photos, key: version.key, version: name))
                 }
                 guard let next = page.next else { break }
                 start = next
             }
             #expect(met == expected, "pages of \(limit)")
             #expect(try Self.listed(group).isEmpty)
-            #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
+            #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
         }
     }
 
@@ -157,7 +158,7 @@ import Testing
 
     @Test func `a version expires once it has been noncurrent for the lifetime`() throws {
         let group = try Self.keeping()
-        try group.send(.setVersionLifetime(photos, .seconds(10)))
+        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(10)))
         try group.send(put("a", chunks: [chunk(1)], tag: "t1"))
         group.pass(.seconds(60))
         // The lifetime counts from when it was replaced, not from its creation.
@@ -177,7 +178,7 @@ import Testing
 
     @Test func `a delete marker expires with the last version that it hides`() throws {
         let group = try Self.keeping()
-        try group.send(.setVersionLifetime(photos, .seconds(10)))
+        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(10)))
         try group.send(put("a"))
         try group.send(delete("a"))
         group.pass(.seconds(9))
@@ -186,14 +187,14 @@ import Testing
         group.pass(.seconds(1))
         try group.send(Self.expire("a"))
         #expect(try Self.listed(group).isEmpty)
-        #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
+        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
     }
 
     @Test func `one command expires a bounded number of versions and reports the rest`()
         throws
     {
         let group = try Self.keeping()
-        try group.send(.setVersionLifetime(photos, .seconds(10)))
+        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(10)))
         let count = CatalogLimits.versionsPerExpiry + 3
         try group.apply((0...count).map { _ in group.command(put("a")) })
         group.pass(.seconds(10))
@@ -205,7 +206,7 @@ import Testing
 
     @Test func `expired versions are found past any number of newer ones`() throws {
         let group = try Self.keeping()
-        try group.send(.setVersionLifetime(photos, .seconds(1_000)))
+        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(1_000)))
         for round in 0..<400 {
             try group.apply((0...(round % 3)).map { _ in group.command(put("a")) })
             group.pass(.seconds(1))
@@ -236,7 +237,7 @@ import Testing
             return (found.due.map(\.key), found.next)
         }
         #expect(try due(after: nil, limit: 10).keys.isEmpty, "versions are kept indefinitely")
-        try group.send(.setVersionLifetime(photos, .seconds(10)))
+        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(10)))
         #expect(try due(after: nil, limit: 10).keys == [key("a"), key("c")])
         let first = try due(after: nil, limit: 2)
         #expect(first.keys == [key("a")])

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Cryptography
 import Formats
 import HTTPSyntax
@@ -56,7 +55,7 @@ struct RestoreFixture: Sendable {
             id: "K-ben", algorithm: .ecdsaP256,
             publicKey: try #require(Hex.decode(RevocationAccount.signerKey)), wrappedPrivateKey: [],
             grant: LinkKeyGrant(owner: try #require(OwnerID("ben"))))
-        _ = try await ben.testbed.submit(.addLinkKey(signer), in: .system)
+        _ = try await ben.testbed.submit(AnyCommand(AddLinkKey(signer)), in: .system)
     }
 
     private mutating func addFiles(of ben: APIClient) async throws {

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import Cryptography
 import Formats
@@ -174,7 +173,7 @@ struct RevocationAccount: Sendable {
             id: "K-\(self.name)", algorithm: .ecdsaP256,
             publicKey: try #require(Hex.decode(Self.signerKey)),
             wrappedPrivateKey: [], grant: LinkKeyGrant(owner: try #require(OwnerID(self.name))))
-        _ = try await self.ben.testbed.submit(.addLinkKey(signer), in: .system)
+        _ = try await self.ben.testbed.submit(AnyCommand(AddLinkKey(signer)), in: .system)
         self.add(
             .cloudFrontURL,
             "GET /\(self.bucket)/big?\(Self.cloudFrontQuery)&Key-Pair-Id=K-\(self.name)",

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Cryptography
 import DriveAccess
 import Formats
@@ -187,7 +186,8 @@ import Testing
 
     private static func revokeEachCredential(of account: RevocationAccount) async throws {
         let ben = account.ben
-        _ = try await ben.testbed.submit(.removeLinkKey(id: "K-\(ben.name)"), in: .system)
+        _ = try await ben.testbed.submit(
+            AnyCommand(RemoveLinkKey(id: "K-\(ben.name)")), in: .system)
         #expect(
             try await account.sendSigned("POST", "/f/\(account.bucket)?revoke=all", edge: 0).status
                 == .ok)

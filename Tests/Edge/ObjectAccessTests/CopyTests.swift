@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Cryptography
 import IORuntime
 import ObjectAccess
@@ -83,7 +82,7 @@ import Testing
                 // Another client overwrites the source with `c`.
                 let copy = CopyObject(
                     bucket: source.bucket, source: other.key, version: version, key: source.key)
-                do { try world.cluster.group.send(.copyObject(copy)) } catch { return Unwanted() }
+                do { try world.cluster.group.send(AnyCommand(copy)) } catch { return Unwanted() }
                 return nil
             }
             #expect(looks.count == 2)

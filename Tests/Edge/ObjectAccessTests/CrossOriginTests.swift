@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import IORuntime
 import ObjectAccess
@@ -27,7 +26,9 @@ struct CrossOriginTests {
 
             let asked = Self.bucketQueries(world)
             let none = SetCrossOrigin(bucket: bucket, rules: [])
-            #expect(try world.cluster.group.send(.setCrossOrigin(none)) == .crossOriginSet)
+            #expect(
+                try world.cluster.group.send(AnyCommand(none))
+                    == CommandResult(SetCrossOrigin.Outcome.crossOriginSet))
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
             #expect(Self.bucketQueries(world) == asked, "recent rules come from the cache")
             try await world.loop.sleep(for: .seconds(1))
@@ -59,7 +60,7 @@ struct CrossOriginTests {
         let world = try AccessWorld()
         world.run {
             let gone = FakeCluster.buckets[1]
-            try world.cluster.group.send(.deleteBucket(gone))
+            try world.cluster.group.send(AnyCommand(DeleteBucket(gone)))
             for _ in 0..<50 { #expect(await world.access.buckets.crossOriginRules(of: gone) == []) }
             #expect(Self.bucketQueries(world) == 1)
         }

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import IORuntime
 import ObjectAccess
@@ -33,7 +32,7 @@ struct CurrentTests {
             let bucket = try AccessWorld.bucket
             _ = try await world.put("a", someBytes(500))
             #expect(try await world.get("a") == someBytes(500))
-            try world.cluster.group.send(.deleteObject(DeleteObject(bucket: bucket, key: key)))
+            try world.cluster.group.send(AnyCommand(DeleteObject(bucket: bucket, key: key)))
             await #expect(throws: AccessError.noSuchKey) { try await world.get("a") }
             _ = try await world.put("a", someBytes(600))
             #expect(try await world.get("a") == someBytes(600))
@@ -58,7 +57,7 @@ struct CurrentTests {
         world.run {
             let bucket = try AccessWorld.bucket
             await #expect(throws: AccessError.noSuchKey) { try await world.get("a") }
-            try world.cluster.group.send(.deleteBucket(bucket))
+            try world.cluster.group.send(AnyCommand(DeleteBucket(bucket)))
             await #expect(throws: AccessError.noSuchBucket(bucket)) { try await world.get("a") }
         }
     }
@@ -111,7 +110,7 @@ struct CurrentTests {
             let bucket = try AccessWorld.bucket
             _ = try await world.put("a", someBytes(500))
             for _ in 0..<2 { _ = try await world.get("a") }
-            try world.cluster.group.send(.deleteObject(DeleteObject(bucket: bucket, key: key)))
+            try world.cluster.group.send(AnyCommand(DeleteObject(bucket: bucket, key: key)))
             try await world.loop.sleep(for: .milliseconds(20))
             let deadline = world.loop.now + .seconds(20)
             await #expect(throws: AccessError.noSuchKey) {

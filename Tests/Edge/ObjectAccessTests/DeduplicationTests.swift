@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Cryptography
 import IORuntime
 import ObjectAccess
@@ -136,7 +135,7 @@ import Testing
             let bucket = FakeCluster.buckets[0]
             let source = InterruptedSource(body, at: 100_000) {
                 try group.send(
-                    .deleteObject(DeleteObject(bucket: bucket, key: try AccessWorld.key("a"))))
+                    AnyCommand(DeleteObject(bucket: bucket, key: try AccessWorld.key("a"))))
                 for chunk in world.cluster.copies.values.flatMap(\.keys).sorted() {
                     try group.mark(chunk, of: bucket)
                 }

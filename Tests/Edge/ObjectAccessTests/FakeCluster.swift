@@ -1,6 +1,5 @@
 import CachePolicy
 import Catalog
-import CatalogNames
 import ChunkProtocol
 import ClusterClient
 import Cryptography
@@ -53,9 +52,9 @@ final class FakeCluster: Peers, @unchecked Sendable {
     private(set) var chunkReads: [NodeID] = []
     /// The frames of each read, parallel to `chunkReads`.
     private(set) var frameReads: [Range<Int>] = []
-    private(set) var queries: [CatalogQuery] = []
+    private(set) var queries: [AnyQuery] = []
     /// The proposed operations, except those that open sessions.
-    private(set) var operations: [CatalogOperation] = []
+    private(set) var operations: [AnyCommand] = []
     /// The size of the largest request head.
     private(set) var longestHeadBytes = 0
     var group: FakeGroup
@@ -184,15 +183,15 @@ extension FakeCluster {
         self.copies = Dictionary(uniqueKeysWithValues: nodes.map { ($0, all) })
         let keys = all.keys.sorted().map { ChunkKey(slot: Self.buckets[0].slot, name: $0) }
         let layout = LayoutVersion(2)
-        var operations: [CatalogOperation] = [
-            .followLayout(FollowLayout(layout: layout)),
-            .placeChunks(
+        var operations: [AnyCommand] = [
+            AnyCommand(FollowLayout(layout: layout)),
+            AnyCommand(
                 PlaceChunks(
                     layout: layout, uncounted: Self.nodes,
                     chunks: keys.map { PlacedChunk(key: $0, homes: nodes) })),
         ]
         operations += nodes.map { node in
-            .confirmCopies(ConfirmCopies(node: node, asOf: LogIndex(1 << 61), chunks: keys))
+            AnyCommand(ConfirmCopies(node: node, asOf: LogIndex(1 << 61), chunks: keys))
         }
         try self.group.apply(operations.map { CatalogCommand(operation: $0) })
     }
@@ -207,7 +206,8 @@ extension FakeCluster {
 extension FakeCluster {
     private func open(_ bucket: BucketName) throws(StoreError) -> BucketKeyResponse {
         guard Self.buckets.contains(bucket),
-            let found = try self.group.answer(.bucket(bucket)).found(by: BucketQuery.self)
+            let found = try self.group.answer(AnyQuery(BucketQuery(bucket))).found(
+                by: BucketQuery.self)
         else { return .noSuchBucket }
         return .found(found.withoutKey, key: Self.key(of: bucket))
     }
@@ -227,9 +227,11 @@ extension FakeCluster {
                 GroupDescriptor(id: $0, voters: Self.nodes)
             }
             let table = GroupTable(version: 1, dividingSlotsAmong: groups)
-            answer = .tables(
-                known.groupTable == 0
-                    ? ClusterTables(layout: self.layout, groupTable: table) : ClusterTables())
+            answer = .found(
+                AnyAnswer(
+                    known.groupTable == 0
+                        ? ClusterTables(layout: self.layout, groupTable: table) : ClusterTables(),
+                    to: TablesQuery.self))
         } else {
             answer = try self.group.answer(request.query)
         }
@@ -252,7 +254,7 @@ extension FakeCluster {
             head: LeaderResponse.answer(AppliedCommands(at: LogIndex(1), results: results)).encoded)
     }
 
-    private func note(_ operation: CatalogOperation) {
+    private func note(_ operation: AnyCommand) {
         if operation.command is OpenSession { return }
         self.operations.append(operation)
         if let put = operation.command as? PutObject {

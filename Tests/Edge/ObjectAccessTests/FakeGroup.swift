@@ -1,6 +1,6 @@
 import CachePolicy
 import Catalog
-import CatalogNames
+import CatalogSupport
 import ClusterClient
 import OrderedStorage
 import Primitives
@@ -21,22 +21,20 @@ final class FakeGroup {
         try self.apply(
             buckets.map {
                 CatalogCommand(
-                    operation: .adoptSlots(
-                        AdoptSlots(slots: SlotRange(first: $0.slot, last: $0.slot), epoch: Epoch(1))
-                    ))
-            } + [CatalogCommand(operation: .openSession(Self.session))])
+                    AdoptSlots(slots: SlotRange(first: $0.slot, last: $0.slot), epoch: Epoch(1)))
+            } + [CatalogCommand(OpenSession(Self.session))])
         guard let opened = try CatalogView(self.store).session(Self.session) else {
             throw StoreError.corrupt("no session was opened")
         }
         self.nextSequence = opened.firstSequence
         for name in buckets {
-            try self.send(.createBucket(CreateBucket(name: name, owner: owner, wrappedKey: [])))
+            try self.send(AnyCommand(CreateBucket(name: name, owner: owner, wrappedKey: [])))
         }
     }
 
     /// Applies an operation as if another client had proposed it.
     @discardableResult
-    func send(_ operation: CatalogOperation) throws(StoreError) -> CommandResult? {
+    func send(_ operation: AnyCommand) throws(StoreError) -> CommandResult? {
         let sequence = self.nextSequence
         self.nextSequence += 1
         let identity = CommandIdentity(
@@ -56,7 +54,7 @@ final class FakeGroup {
         return applied.results
     }
 
-    func answer(_ query: CatalogQuery) throws(StoreError) -> CatalogAnswer {
+    func answer(_ query: AnyQuery) throws(StoreError) -> CatalogAnswer {
         try CatalogView(self.store).answer(query)
     }
 
@@ -72,7 +70,7 @@ final class FakeGroup {
         while let first = try CatalogView(self.store).unreferencedManifests(
             before: self.time + .seconds(1), limit: 1
         ).first {
-            try self.apply([CatalogCommand(operation: .sweepManifest(first))])
+            try self.apply([CatalogCommand(SweepManifest(first))])
         }
     }
 
@@ -80,7 +78,7 @@ final class FakeGroup {
     func mark(_ chunk: ChunkName, of bucket: BucketName) throws(StoreError) {
         let key = ChunkKey(slot: bucket.slot, name: chunk)
         try self.apply([
-            CatalogCommand(operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [key])))
+            CatalogCommand(MarkChunksForDeletion(chunks: [key]))
         ])
     }
 }

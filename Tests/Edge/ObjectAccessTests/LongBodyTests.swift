@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Cryptography
 import IORuntime
 import ObjectAccess

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Cryptography
 import IORuntime
 import ObjectAccess
@@ -122,10 +121,11 @@ import Testing
             let completed = try await upload.complete(before: {
                 guard looks.next() == 1 else { return }
                 let number = try #require(PartNumber(2))
-                let head = try world.cluster.group.answer(.bucket(try AccessWorld.bucket))
+                let head = try world.cluster.group.answer(
+                    AnyQuery(BucketQuery(try AccessWorld.bucket)))
                 guard let bucket = head.found(by: BucketQuery.self) else { return }
                 try world.cluster.group.send(
-                    .putPart(
+                    AnyCommand(
                         PutPart(
                             upload: UploadName(bucket: bucket.name, id: upload.id),
                             number: number, size: 0, etag: try #require(ObjectETag("t")),

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import IORuntime
 import MetaNode
@@ -129,9 +128,7 @@ package struct Testbed: Sendable {
     }
 
     /// Submits a command to the leader of a group, and returns its result.
-    package func submit(
-        _ operation: CatalogOperation, in group: GroupID
-    ) async throws -> CommandResult {
+    package func submit(_ operation: AnyCommand, in group: GroupID) async throws -> CommandResult {
         let machine = try #require(await self.cluster.leader(of: group))
         let meta = try #require(self.cluster.node(on: machine)?.meta)
         let command = CatalogCommand(operation: operation).encoded

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import Formats
 import HTTPSyntax
 import IORuntime

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ChunkStore
 import ClusterClient
 import IORuntime

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import IORuntime
 import Linearizability
 import MetaNode

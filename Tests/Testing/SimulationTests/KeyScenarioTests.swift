@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import FileClient
 import HTTPSyntax
@@ -38,7 +37,9 @@ struct KeyScenarioTests {
                 id: "K-PHOTOS", algorithm: .ecdsaP256,
                 publicKey: try #require(Hex.decode(Self.publicKey)), wrappedPrivateKey: [],
                 grant: LinkKeyGrant(owner: owner))
-            #expect(try await testbed.submit(.addLinkKey(signer), in: .system) == .linkKeyAdded)
+            #expect(
+                try await testbed.submit(AnyCommand(AddLinkKey(signer)), in: .system)
+                    == CommandResult(AddLinkKey.Outcome.linkKeyAdded))
             for machine in testbed.cluster.machines {
                 try await testbed.waitForStatus(.ok, to: Self.signedTarget, at: machine)
             }
@@ -47,8 +48,9 @@ struct KeyScenarioTests {
             let edge = testbed[4]
             testbed.simulator.network.partition([edge], from: testbed.others(than: edge))
             let cutOff = testbed.simulator.now
-            let removed = try await testbed.submit(.removeLinkKey(id: signer.id), in: .system)
-            #expect(removed == .linkKeyRemoved)
+            let removed = try await testbed.submit(
+                AnyCommand(RemoveLinkKey(id: signer.id)), in: .system)
+            #expect(removed == CommandResult(RemoveLinkKey.Outcome.linkKeyRemoved))
             try await testbed.simulator.loop.sleep(for: .milliseconds(1_100))
             for machine in testbed.others(than: edge) {
                 #expect(try await testbed.status(of: Self.signedTarget, at: machine) == .forbidden)
@@ -76,13 +78,15 @@ struct KeyScenarioTests {
             for machine in testbed.cluster.machines {
                 #expect(try await testbed.acceptsAccessKey(at: machine))
             }
-            let disabled = try await testbed.submit(.setAccessKeyState(id, .disabled), in: group)
-            #expect(disabled == .accessKeyStateSet)
+            let disabled = try await testbed.submit(
+                AnyCommand(SetAccessKeyState(id: id, state: .disabled)), in: group)
+            #expect(disabled == CommandResult(SetAccessKeyState.Outcome.accessKeyStateSet))
             try await testbed.simulator.loop.sleep(for: .milliseconds(1_100))
             for machine in testbed.cluster.machines {
                 #expect(try await !testbed.acceptsAccessKey(at: machine))
             }
-            _ = try await testbed.submit(.setAccessKeyState(id, .active), in: group)
+            _ = try await testbed.submit(
+                AnyCommand(SetAccessKeyState(id: id, state: .active)), in: group)
             try await testbed.simulator.loop.sleep(for: .milliseconds(1_100))
             for machine in testbed.cluster.machines {
                 #expect(try await testbed.acceptsAccessKey(at: machine))

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import FileClient
 import HTTPSyntax
 import IORuntime

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ClusterClient
 import IORuntime
 import MetaNode
@@ -175,7 +174,7 @@ extension Testbed {
         let answer: CatalogAnswer?? = await self.cluster.run(on: self[0]) {
             do throws(ClusterError) {
                 return try await node.cluster.query(
-                    .groupTable, in: .system, freshness: .linearizable,
+                    AnyQuery(GroupTableQuery()), in: .system, freshness: .linearizable,
                     deadline: environment.now + .seconds(10))
             } catch { return nil }
         }
@@ -192,11 +191,13 @@ extension Testbed {
         let set = SetGroupTable(expected: table.version - 1, table: table)
         let answer: ProposeResponse?? = await self.cluster.run(on: leader) {
             await meta.propose(
-                ProposeRequest(
-                    group: .system,
-                    commands: [CatalogCommand(operation: .setGroupTable(set)).encoded]))
+                ProposeRequest(group: .system, commands: [CatalogCommand(set).encoded]))
         }
-        guard (answer ?? nil)?.results == [.groupTableSet(version: table.version)] else {
+        guard
+            (answer ?? nil)?.results == [
+                CommandResult(SetGroupTable.Outcome.groupTableSet(version: table.version))
+            ]
+        else {
             throw Timeout(reason: "\(answer as Any)")
         }
     }

@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ChunkProtocol
 import ChunkStore
 import ClusterClient

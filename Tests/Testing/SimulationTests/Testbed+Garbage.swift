@@ -1,5 +1,4 @@
 import Catalog
-import CatalogNames
 import ChunkStore
 import ClusterClient
 import IORuntime
@@ -48,7 +47,7 @@ extension Testbed {
         let answer = await self.cluster.run(on: machine) { () -> CatalogAnswer? in
             do throws(ClusterError) {
                 return try await node.cluster.query(
-                    .object(bucket, key, withManifest: true),
+                    AnyQuery(ObjectQuery(key, in: bucket, withManifest: true)),
                     deadline: machine.environment.now + .seconds(10))
             } catch { return nil }
         }

@@ -1,3 +1,6 @@
+// CatalogSupport executes commands without a replica. It also has `DriveModel`, the reference model
+// against which random drive tests are checked.
+
 package import Catalog
 package import OrderedStorage
 package import Primitives
