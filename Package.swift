@@ -425,8 +425,8 @@ let all: [Target] = [
     tests(
         "Tests/Edge/SignedURLsTests",
         """
-        Catalog Formats Gateway HTTPSyntax IORuntime ObjectAccess Primitives SignedURLs Signing
-        SimulatedRuntime
+        Catalog ClusterClient Formats Gateway HTTPSyntax IORuntime ObjectAccess Primitives
+        SignedURLs Signing SimulatedRuntime
         """),
     tests(
         "Tests/Edge/WebDAVTests",

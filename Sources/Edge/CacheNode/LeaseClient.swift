@@ -117,7 +117,7 @@ final class LeaseClient: Sendable {
     /// Moves the frames that came with a lease to the block cache, if that may keep them.
     private func storeContent(
         of lease: inout ContentLease, label: UInt64
-    ) throws(AccessError) -> LeaseUse.Source {
+    ) throws -> LeaseUse.Source {
         guard case .chunks(let run, let frames) = lease.content else { return .issuedWithContent }
         guard let request = run.wholeRequest else { return .issued }
         if lease.response.mayStore { self.blocks.label(label, request.chunk.name) }

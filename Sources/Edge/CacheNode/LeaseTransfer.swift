@@ -56,17 +56,17 @@ final class LeaseTransfer: ChunkSource {
     /// Returns whether the response may continue. It waits for an edge if the lease is stale.
     ///
     /// - Throws: `.unavailable` if no edge has answered by the deadline.
-    func isAuthorized(maxStaleness: Duration, deadline: Instant) async throws(AccessError) -> Bool {
-        do throws(AccessError) {
+    func isAuthorized(maxStaleness: Duration, deadline: Instant) async throws -> Bool {
+        do {
             _ = try await self.validLease(maxStaleness: maxStaleness, deadline: deadline)
             return true
-        } catch .forbidden { return false }
+        } catch AccessError.forbidden { return false }
     }
 
     /// Returns the lease, after renewing it if it is lost or stale. Concurrent calls share that.
     private func validLease(
         maxStaleness: Duration?, deadline: Instant
-    ) async throws(AccessError) -> ContentLease {
+    ) async throws -> ContentLease {
         while true {
             let now = self.loop.now
             let (lease, mustRenew) = self.state.withLock { state -> (ContentLease?, Bool) in
@@ -87,7 +87,7 @@ final class LeaseTransfer: ChunkSource {
     /// Presents the request again. Returns `nil` if the edge has no answer yet.
     ///
     /// - Throws: `.forbidden` if the request is refused, or now leads to other content.
-    private func renew(deadline: Instant) async throws(AccessError) -> ContentLease? {
+    private func renew(deadline: Instant) async throws -> ContentLease? {
         defer { self.state.withLock { $0.isRenewing = false } }
         let requested = self.loop.now
         let answer: LeaseClient.Answer
@@ -96,24 +96,30 @@ final class LeaseTransfer: ChunkSource {
         } catch { return nil }
         switch answer {
         case .response(let response):
-            guard response.head.status.isTransient else { throw .forbidden }
+            guard response.head.status.isTransient else { throw AccessError.forbidden }
             return nil
         case .lease(let lease, _):
             let (old, new) = (self.lease.response.head, lease.response.head)
-            guard old.manifest == new.manifest, old.etag == new.etag else { throw .forbidden }
+            guard old.manifest == new.manifest, old.etag == new.etag else {
+                throw AccessError.forbidden
+            }
             self.state.withLock { ($0.lease, $0.confirmed) = (lease, requested) }
             return lease
         }
     }
 
-    private func pause(after failure: String, deadline: Instant) async throws(AccessError) {
-        guard self.loop.now + Self.retryPause < deadline else { throw .unavailable(failure) }
-        do { try await self.loop.sleep(for: Self.retryPause) } catch { throw .unavailable(failure) }
+    private func pause(after failure: String, deadline: Instant) async throws {
+        guard self.loop.now + Self.retryPause < deadline else {
+            throw AccessError.unavailable(failure)
+        }
+        do { try await self.loop.sleep(for: Self.retryPause) } catch {
+            throw AccessError.unavailable(failure)
+        }
     }
 
     // MARK: Content
 
-    func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun {
+    func run(at position: UInt64, deadline: Instant) async throws -> ChunkRun {
         if case .chunks(let run, _) = self.lease.content, run.range.contains(position) {
             return run
         }
@@ -124,7 +130,7 @@ final class LeaseTransfer: ChunkSource {
 
     func fetch(
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> VerifiedFrames {
+    ) async throws -> VerifiedFrames {
         let sealed: SealedFrames = try await self.call(CachePath.frames, deadline: deadline) {
             FramesRequest(request.frames, at: request.position, of: $0)
         }
@@ -134,7 +140,7 @@ final class LeaseTransfer: ChunkSource {
     /// Makes a call about the lease, and repeats it across a change of edge.
     private func call<Message: WireMessage, Answer: WireMessage>(
         _ path: String, deadline: Instant, _ message: (LeaseToken) -> Message
-    ) async throws(AccessError) -> Answer {
+    ) async throws -> Answer {
         let follower = self.client.follower
         while !follower.isCutOff {
             let token = try await self.validLease(maxStaleness: nil, deadline: deadline).token
@@ -147,12 +153,13 @@ final class LeaseTransfer: ChunkSource {
                     self.leaseWasLost(token.id)
                 } else if case .status(let status) = error, !status.isTransient {
                     follower.remove(token.id)
-                    throw status == .forbidden ? .forbidden : .unreadable("\(path): \(status)")
+                    throw status == .forbidden
+                        ? AccessError.forbidden : AccessError.unreadable("\(path): \(status)")
                 }
                 try await self.pause(after: "\(path): \(error)", deadline: deadline)
             }
         }
-        throw .unavailable("no edge is reachable")
+        throw AccessError.unavailable("no edge is reachable")
     }
 }
 

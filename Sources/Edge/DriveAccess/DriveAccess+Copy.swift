@@ -210,8 +210,6 @@ extension DriveAccess {
         let body = ObjectBody(
             try await self.objects.read(
                 object, in: drive, on: loop, deadline: loop.now + stepTimeout))
-        do {
-            return try await self.store(body, upload, on: loop, deadline: loop.now + stepTimeout)
-        } catch { throw body.error ?? error }
+        return try await self.store(body, upload, on: loop, deadline: loop.now + stepTimeout)
     }
 }

@@ -18,7 +18,7 @@ import Telemetry
 /// path and checks the permission together. Edges don't cache the tree.
 ///
 /// Unless noted otherwise, methods throw a `DriveRefusal` if the drive rejects the operation,
-/// and an `AccessError` if the cluster fails.
+/// and an `AccessError` or `ClusterError` if the cluster fails.
 package final class DriveAccess: Sendable {
     /// The object layer, which stores and reads the content of files.
     package let objects: ObjectAccess
@@ -221,13 +221,11 @@ package final class DriveAccess: Sendable {
 
     /// Returns a drive's bucket, with its key.
     package func open(_ drive: BucketName, deadline: Instant) async throws -> OpenBucket {
-        do throws(AccessError) {
+        do {
             let bucket = try await self.objects.buckets.open(drive, deadline: deadline)
-            if bucket.bucket.isDrive { return bucket }
-        } catch {
-            guard case .noSuchBucket = error else { throw error }
-        }
-        throw DriveRefusal.noSuchDrive
+            guard bucket.bucket.isDrive else { throw DriveRefusal.noSuchDrive }
+            return bucket
+        } catch AccessError.noSuchBucket { throw DriveRefusal.noSuchDrive }
     }
 
     /// Throws if the group would refuse the file, so that large bodies aren't sent and stored in
@@ -273,7 +271,7 @@ package final class DriveAccess: Sendable {
         _ details: FileDetails, in bucket: OpenBucket, chunks: [DeclaredChunk] = [],
         quotaBytes: UInt64 = .max,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> (NewFile, WrittenBody) {
+    ) async throws -> (NewFile, WrittenBody) {
         let destination = BodyDestination(
             key: OpenFileUpload.key, bucket: bucket, chunks: chunks, quotaBytes: quotaBytes)
         let body = try await self.objects.bodies.write(
@@ -310,7 +308,7 @@ package final class DriveAccess: Sendable {
             return try await bodies.submit(
                 put(.upload(long.name.id, revision: long.revision, long.parts)), referencing: long,
                 on: loop, deadline: body.commitDeadline
-            ) { (outcome) throws(AccessError) in
+            ) { outcome in
                 if case .driveRefused = outcome { bodies.abandon(long, on: loop) }
                 return outcome
             }

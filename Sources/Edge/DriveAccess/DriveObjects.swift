@@ -25,22 +25,19 @@ package struct DriveObjects: ObjectStore {
     /// Runs an operation with the caller's current teams, and translates the drive's refusal.
     private func withDrive<Value>(
         _ name: BucketName, _ deadline: Instant, _ operation: (DriveHandle) async throws -> Value
-    ) async throws(AccessError) -> Value {
-        let subject = try await self.caller.latest(deadline: deadline)
+    ) async throws -> Value {
         do {
+            let subject = try await self.caller.current(deadline: deadline)
             return try await operation(self.drives.drive(name, for: subject, deadline: deadline))
-        } catch {
-            if let refusal = error as? DriveRefusal { throw AccessError(refusal, in: name) }
-            throw error as? AccessError ?? .broken("\(error)")
-        }
+        } catch let refusal as DriveRefusal { throw AccessError(refusal, in: name) }
     }
 
     // MARK: Reading
 
     package func head(
         _ object: HashedObject, version: VersionName?, age: ReadAge, deadline: Instant
-    ) async throws(AccessError) -> ObjectHead {
-        guard version == nil else { throw .noSuchVersion }
+    ) async throws -> ObjectHead {
+        guard version == nil else { throw AccessError.noSuchVersion }
         return try await self.withDrive(object.name.bucket, deadline) { drive in
             try await self.head(of: drive.find(key: object.name.key), in: drive)
         }
@@ -49,8 +46,8 @@ package struct DriveObjects: ObjectStore {
     package func read(
         _ object: HashedObject, version: VersionName?, age: ReadAge, on loop: any EventLoop,
         deadline: Instant
-    ) async throws(AccessError) -> ObjectReader {
-        guard version == nil else { throw .noSuchVersion }
+    ) async throws -> ObjectReader {
+        guard version == nil else { throw AccessError.noSuchVersion }
         return try await self.withDrive(object.name.bucket, deadline) { drive in
             let key = object.name.key
             let found = try await drive.find(key: key, withBytes: !key.isFolder)
@@ -80,13 +77,13 @@ package struct DriveObjects: ObjectStore {
             attributes: ObjectAttributes())
     }
 
-    package func list(_ list: ListObjects, deadline: Instant) async throws(AccessError)
-        -> ObjectPage
-    {
-        let query = PathsQuery(list, for: try await self.caller.latest(deadline: deadline))
-        guard let page = try await self.objects.metadata.query(query, deadline: deadline).found
-        else { throw .noSuchBucket(list.bucket) }
-        return page
+    package func list(_ list: ListObjects, deadline: Instant) async throws -> ObjectPage {
+        try await self.withDrive(list.bucket, deadline) { drive in
+            let query = PathsQuery(list, for: drive.subject)
+            let page = try await self.objects.metadata.query(query, deadline: deadline).found
+            guard let page else { throw DriveRefusal.noSuchDrive }
+            return page
+        }
     }
 
     // MARK: Writing
@@ -96,7 +93,7 @@ package struct DriveObjects: ObjectStore {
     package func put(
         _ key: ObjectKey, in bucket: BucketName, _ source: any BodySource, _ options: PutOptions,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> StoredObject {
+    ) async throws -> StoredObject {
         try Self.check(options.attributes)
         return try await self.withDrive(bucket, deadline) { drive in
             if key.isFolder, options.stated.sizeBytes == 0 {
@@ -129,7 +126,7 @@ package struct DriveObjects: ObjectStore {
     package func copy(
         _ head: ObjectHead, of source: ObjectKey, to target: ObjectName, _ options: CopyOptions,
         deadline: Instant
-    ) async throws(AccessError) -> CompletedObject? {
+    ) async throws -> CompletedObject? {
         if let attributes = options.attributes { try Self.check(attributes) }
         return try await self.withDrive(target.bucket, deadline) { drive in
             let copy = CopyFile(
@@ -146,7 +143,7 @@ package struct DriveObjects: ObjectStore {
     /// deletes the old key next, and that must not delete the file.
     package func delete(
         _ key: ObjectKey, in bucket: BucketName, precondition: ObjectPrecondition, deadline: Instant
-    ) async throws(AccessError) -> Deletion {
+    ) async throws -> Deletion {
         try await self.withDrive(bucket, deadline) { drive in
             for _ in 0..<Self.maxDeleteAttempts {
                 do {
@@ -169,10 +166,14 @@ package struct DriveObjects: ObjectStore {
 
     /// Refuses, before any body is sent, what a drive doesn't accept: a long media type, or a
     /// content coding, whose bytes sync clients and archives would mistake for the file.
-    private static func check(_ attributes: ObjectAttributes) throws(AccessError) {
+    private static func check(_ attributes: ObjectAttributes) throws {
         let coding = attributes.headers.first { $0.name == "content-encoding" }
-        if let coding, ObjectAttributes.isEncoding(coding.value) { throw .encodedContent }
-        if !attributes.fitsDrive { throw .unusablePath(DriveRefusal.mediaTypeTooLong.description) }
+        if let coding, ObjectAttributes.isEncoding(coding.value) {
+            throw AccessError.encodedContent
+        }
+        if !attributes.fitsDrive {
+            throw AccessError.unusablePath(DriveRefusal.mediaTypeTooLong.description)
+        }
     }
 
     // MARK: Multipart uploads
@@ -180,7 +181,7 @@ package struct DriveObjects: ObjectStore {
     package func openUpload(
         of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
         checksum: UploadChecksum?, deadline: Instant
-    ) async throws(AccessError) -> UploadID {
+    ) async throws -> UploadID {
         try Self.check(attributes)
         return try await self.objects.openUpload(
             of: key, in: bucket, attributes: attributes, checksum: checksum, deadline: deadline)
@@ -189,7 +190,7 @@ package struct DriveObjects: ObjectStore {
     package func putPart(
         _ number: PartNumber, of id: UploadID, of object: ObjectName, _ source: any BodySource,
         _ options: PutOptions, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> StoredPart {
+    ) async throws -> StoredPart {
         try Self.check(options.attributes)
         return try await self.withDrive(object.bucket, deadline) { drive in
             let free = try await self.drives.freeBytes(in: drive.name, deadline: deadline)
@@ -202,7 +203,7 @@ package struct DriveObjects: ObjectStore {
     package func commit(
         _ complete: CompleteUpload, of contents: UploadContents, on loop: any EventLoop,
         deadline: Instant
-    ) async throws(AccessError) -> CompletedObject? {
+    ) async throws -> CompletedObject? {
         var checksums = complete.checksums
         if !checksums.contains(where: { $0.algorithm == .crc32 }) {
             let parts = contents.parts.filter { !complete.leftOut.contains($0.number) }
@@ -294,9 +295,9 @@ extension ObjectKey {
         return path
     }
 
-    fileprivate func newFilePath() throws(AccessError) -> ItemPath {
+    fileprivate func newFilePath() throws -> ItemPath {
         guard !self.isFolder, let path = ItemPath(key: self) else {
-            throw .unusablePath(
+            throw AccessError.unusablePath(
                 "path components must not be empty, . or .., contain control characters, "
                     + "or be longer than 255 bytes")
         }

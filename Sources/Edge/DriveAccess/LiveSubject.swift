@@ -28,19 +28,11 @@ package final class LiveSubject: Sendable {
         self.init(subject, drives.objects)
     }
 
-    /// Like `latest`, but throws `DriveRefusal.forbidden` if the user has lost access.
-    package func current(deadline: Instant) async throws -> Subject {
-        do { return try await self.latest(deadline: deadline) } catch {
-            if error == .forbidden { throw DriveRefusal.forbidden }
-            throw error
-        }
-    }
-
     /// Returns the subject with its current teams.
     ///
-    /// - Throws: `.forbidden` if the user has been disabled, or was a team member and has been
-    ///   removed.
-    package func latest(deadline: Instant) async throws(AccessError) -> Subject {
+    /// - Throws: `DriveRefusal.forbidden` if the user has been disabled, or was a team member and
+    ///   has been removed.
+    package func current(deadline: Instant) async throws -> Subject {
         let now = self.environment.now
         var (subject, read) = self.state.withLock { ($0.subject, $0.read) }
         guard now - read >= Self.lifetime || RarePath.subjectRefreshed.isForced else {
@@ -48,11 +40,11 @@ package final class LiveSubject: Sendable {
         }
         let found = try await self.metadata.query(UserQuery(subject.user), deadline: deadline)
         if let user = found.found {
-            guard !user.isDisabled else { throw .forbidden }
+            guard !user.isDisabled else { throw DriveRefusal.forbidden }
             subject.teams = user.teams
         } else if !subject.teams.isEmpty {
             // The owner of an access key need not be a user, but a team member must be.
-            throw .forbidden
+            throw DriveRefusal.forbidden
         }
         self.state.withLock { $0 = State(subject: subject, read: now) }
         return subject

@@ -179,7 +179,7 @@ package final class ReadAudit: Sendable {
         loop.spawn {
             for start in stride(from: 0, to: entries.count, by: limit) {
                 let part = Array(entries[start...].prefix(limit))
-                do throws(AccessError) {
+                do {
                     _ = try await self.objects.metadata.submit(
                         RecordAudit(part, in: drive), deadline: deadline)
                 } catch { self.dropped.add(UInt64(part.count)) }

@@ -175,7 +175,7 @@ package final class APIExchange {
         self.head = self.head.with(contentLength: body.lengthBytes)
     }
 
-    func readBody(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    func readBody(upTo limit: Int) async throws -> [UInt8] {
         let began = self.loop.now
         let bytes: [UInt8]
         do throws(HTTPExchangeError) { bytes = try await self.exchange.readBody(upTo: limit) } catch
@@ -186,7 +186,7 @@ package final class APIExchange {
         return bytes
     }
 
-    func readBody(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyError) -> Int {
+    func readBody(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
         let began = self.loop.now
         let count: Int
         do throws(HTTPExchangeError) {
@@ -197,13 +197,13 @@ package final class APIExchange {
     }
 
     /// Validates the lease after the read, since a client may hold back its body for a long time.
-    private func received(_ count: Int, since began: Instant) async throws(BodyError) {
+    private func received(_ count: Int, since began: Instant) async throws {
         self.bodyWait += self.loop.now - began
         self.receivedBytes += UInt64(count)
         await self.moved(count)
         self.lease.noteReceived()
-        do throws(AccessError) { try await self.lease.validate() } catch {
-            throw error == .forbidden ? .revoked : .unavailable("\(error)")
+        do { try await self.lease.validate() } catch AccessError.forbidden {
+            throw BodyError.revoked
         }
     }
 
@@ -228,7 +228,7 @@ package final class APIExchange {
         if revealsNothing || (self.lease.hasWritten && !Self.reads.contains(self.head.method)) {
             return true
         }
-        do throws(AccessError) {
+        do {
             try await self.lease.confirm(by: self.loop.now + Self.confirmationTimeout)
             return true
         } catch {
@@ -293,7 +293,7 @@ package final class APIExchange {
         for (position, part) in parts.enumerated() {
             reader.restrict(to: part.range)
             var slice: ArraySlice<UInt8>?
-            do throws(AccessError) { slice = try await reader.next() } catch {
+            do { slice = try await reader.next() } catch {
                 guard position > 0 else { throw error }
                 return self.cut("\(error)")
             }
@@ -309,7 +309,7 @@ package final class APIExchange {
                 // `take()` releases the sent bytes before the next ones are fetched.
                 while let bytes = slice.take() {
                     try await self.write(bytes)
-                    do throws(AccessError) { slice = try await reader.next() } catch {
+                    do { slice = try await reader.next() } catch {
                         return self.cut("\(error)")
                     }
                 }
@@ -379,7 +379,7 @@ package final class APIExchange {
     private func write(_ bytes: consuming ArraySlice<UInt8>) async throws(HTTPExchangeError) {
         var rest = consume bytes
         while !rest.isEmpty {
-            do throws(AccessError) { try await self.lease.validate() } catch {
+            do { try await self.lease.validate() } catch {
                 self.exchange.abort()
                 throw .aborted("\(error)")
             }

@@ -49,7 +49,7 @@ package struct Authority: Sendable {
         }
         exchange.lease.require(role == .viewer ? .readPermission : .writePermission) {
             deadline in
-            let subject = try await live.latest(deadline: deadline)
+            let subject = try await live.current(deadline: deadline)
             return try await self.has(subject, role, in: name, deadline: deadline)
         }
     }
@@ -114,7 +114,7 @@ package struct Authority: Sendable {
     /// items.
     private func has(
         _ subject: Subject, _ role: DriveRole, in drive: BucketName, deadline: Instant
-    ) async throws(AccessError) -> Bool {
+    ) async throws -> Bool {
         let query = DriveQuery(drive, for: subject)
         let actual = try await self.access.metadata.query(query, deadline: deadline).found?.role
         return actual.map { $0 >= role } ?? false

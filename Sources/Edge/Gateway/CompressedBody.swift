@@ -10,8 +10,6 @@ final class CompressedBody {
 
     /// The length after decoding, or `nil` if the client hasn't stated it.
     let lengthBytes: UInt64?
-    /// Why the body was rejected, if it was.
-    private(set) var refusal: Refusal?
     private let budget: CompressionBudget
     private let decoder = ZstdDecoder()
     private var decodedBytes: UInt64 = 0
@@ -43,13 +41,13 @@ final class CompressedBody {
         .invalidArgument, "The content's length differs from X-Decoded-Content-Length")
 
     /// Returns at most `limit` more bytes, or an empty array at the end.
-    func next(upTo limit: Int, from exchange: APIExchange) async throws(BodyError) -> [UInt8] {
+    func next(upTo limit: Int, from exchange: APIExchange) async throws -> [UInt8] {
         while true {
             let bytes: [UInt8]
             do throws(CompressionError) {
                 bytes = try self.decoder.read(upTo: min(limit, Self.stepBytes))
             } catch {
-                throw self.reject(Refusal(.invalidArgument, "The body isn't valid zstd: \(error)"))
+                throw Refusal(.invalidArgument, "The body isn't valid zstd: \(error)")
             }
             guard bytes.isEmpty else {
                 try await self.count(bytes.count, exchange)
@@ -59,26 +57,26 @@ final class CompressedBody {
             guard !input.isEmpty else { break }
             // Frames without content would otherwise allow an endless body.
             guard exchange.receivedBytes <= 2 * ContentCoding.maxDecodedBytes else {
-                throw self.reject(Self.tooLarge)
+                throw Self.tooLarge
             }
             self.paidBytes += input.count
             self.decoder.supply(input)
         }
         guard self.decoder.isBetweenFrames, exchange.receivedBytes > 0 else {
-            throw self.reject(Refusal(.invalidArgument, "The body ends within a zstd frame"))
+            throw Refusal(.invalidArgument, "The body ends within a zstd frame")
         }
         guard self.decodedBytes == self.lengthBytes ?? self.decodedBytes else {
-            throw self.reject(Self.wrongLength)
+            throw Self.wrongLength
         }
         return []
     }
 
     /// Counts decoded bytes against the body's length and the client's bandwidth limit.
-    private func count(_ count: Int, _ exchange: APIExchange) async throws(BodyError) {
+    private func count(_ count: Int, _ exchange: APIExchange) async throws {
         let before = self.decodedBytes
         self.decodedBytes += UInt64(count)
         guard self.decodedBytes <= self.lengthBytes ?? ContentCoding.maxDecodedBytes else {
-            throw self.reject(self.lengthBytes == nil ? Self.tooLarge : Self.wrongLength)
+            throw self.lengthBytes == nil ? Self.tooLarge : Self.wrongLength
         }
         let paid = min(self.paidBytes, count)
         self.paidBytes -= paid
@@ -86,11 +84,8 @@ final class CompressedBody {
         guard before / UInt64(Self.stepBytes) < self.decodedBytes / UInt64(Self.stepBytes) else {
             return
         }
-        do { try await exchange.loop.sleep(for: .zero) } catch { throw .connection("closed") }
-    }
-
-    private func reject(_ refusal: Refusal) -> BodyError {
-        self.refusal = refusal
-        return .malformed(refusal.message)
+        do { try await exchange.loop.sleep(for: .zero) } catch {
+            throw BodyError.connection("closed")
+        }
     }
 }

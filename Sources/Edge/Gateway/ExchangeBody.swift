@@ -6,19 +6,15 @@ package final class ExchangeBody: BodySource {
     private let exchange: APIExchange
     private var remainingBytes: UInt64
 
-    /// - Parameter limitBytes: The maximum size. Reading beyond it throws, and sets `refusal`.
+    /// - Parameter limitBytes: The maximum size. Reading beyond it throws.
     package init(_ exchange: APIExchange, limitBytes: UInt64 = .max) {
         self.exchange = exchange
         self.remainingBytes = limitBytes
     }
 
-    /// Why the body was rejected, if there is a more specific reason than the `BodyError`.
-    package private(set) var refusal: Refusal?
-
-    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    package func next(upTo limit: Int) async throws -> [UInt8] {
         let bytes: [UInt8]
         if let compressed = self.exchange.compressedBody {
-            defer { self.refusal = compressed.refusal }
             bytes = try await compressed.next(upTo: limit, from: self.exchange)
         } else {
             bytes = try await self.exchange.readBody(upTo: limit)
@@ -27,9 +23,7 @@ package final class ExchangeBody: BodySource {
         return bytes
     }
 
-    package func read(
-        into bytes: inout [UInt8], at part: Range<Int>
-    ) async throws(BodyError) -> Int {
+    package func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
         guard self.exchange.compressedBody == nil else {
             let next = try await self.next(upTo: part.count)
             bytes.replaceSubrange(part.prefix(next.count), with: next)
@@ -46,19 +40,14 @@ package final class ExchangeBody: BodySource {
     package func collect(capacityBytes: Int = 0) async throws -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(capacityBytes)
-        do {
-            while case let next = try await self.next(upTo: 64 << 10), !next.isEmpty {
-                bytes += next
-            }
-        } catch { throw self.refusal ?? error }
+        while case let next = try await self.next(upTo: 64 << 10), !next.isEmpty {
+            bytes += next
+        }
         return bytes
     }
 
-    private func take(_ count: Int) throws(BodyError) {
-        guard UInt64(count) <= self.remainingBytes else {
-            self.refusal = Refusal(.bodyTooLarge)
-            throw .malformed("the body exceeds the size limit")
-        }
+    private func take(_ count: Int) throws {
+        guard UInt64(count) <= self.remainingBytes else { throw Refusal(.bodyTooLarge) }
         self.remainingBytes -= UInt64(count)
     }
 }

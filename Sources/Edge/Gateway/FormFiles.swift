@@ -24,13 +24,11 @@ package final class FormFiles: BodySource {
         self.decoder = decoder
     }
 
-    package var refusal: Refusal? { self.source.refusal }
-
     /// Skips the rest of the current file, and returns the name of the next one, or `nil` at the
     /// end.
     ///
     /// - Throws: `BodyError` if the form is malformed or truncated.
-    package func nextFile() async throws(BodyError) -> String? {
+    package func nextFile() async throws -> String? {
         while true {
             switch try await self.nextEvent() {
             case .fileBegan(let name):
@@ -44,30 +42,30 @@ package final class FormFiles: BodySource {
         }
     }
 
-    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    package func next(upTo limit: Int) async throws -> [UInt8] {
         while self.rest.isEmpty, self.isInFile {
             switch try await self.nextEvent() {
             case .fileBytes(let bytes): self.rest = bytes[...]
             case .fileEnded: self.isInFile = false
             case .field, .fileBegan, .part, .ended, .needsMore:
-                throw .malformed("unexpected part inside a file of the form")
+                throw BodyError.malformed("unexpected part inside a file of the form")
             }
         }
         defer { self.rest = self.rest.dropFirst(limit) }
         return Array(self.rest.prefix(limit))
     }
 
-    private func nextEvent() async throws(BodyError) -> MultipartDecoder.Event {
+    private func nextEvent() async throws -> MultipartDecoder.Event {
         while true {
             let event: MultipartDecoder.Event
             do throws(MultipartError) { event = try self.decoder.next() } catch {
                 if error == .noFile { return .ended }
-                throw .malformed("the form is malformed")
+                throw BodyError.malformed("the form is malformed")
             }
             guard event == .needsMore else { return event }
             let bytes = try await self.source.next(upTo: Self.pieceBytes)
             // Without the closing delimiter, the last file may be incomplete.
-            guard !bytes.isEmpty else { throw .truncated }
+            guard !bytes.isEmpty else { throw BodyError.truncated }
             self.decoder.take(bytes)
         }
     }

@@ -110,7 +110,6 @@ extension Refusal {
         case .bodyTooLarge(let limitBytes):
             self.init(.bodyTooLarge)
             self.details = [Detail("MaxSizeAllowed", "\(limitBytes)")]
-        case .source(let error): self.init(of: error)
         case .unavailable(let reason): self.init(.unavailable, cause: reason)
         case .overloaded: self.init(.overloaded)
         case .upgradeRequired(let version):
@@ -134,7 +133,6 @@ extension Refusal {
         // The connection is gone, so this only reaches the log.
         case .connection(let reason): self.init(.bodyTooSlow, cause: reason)
         case .revoked: self.init(.forbidden, "Access was revoked during the upload")
-        case .unavailable(let reason): self.init(.unavailable, cause: reason)
         }
     }
 

@@ -28,11 +28,11 @@ package final class RequestAuthenticator: Sendable {
     private let cluster: ClusterClient
     private let failures: FailedSignIns
     private let rules = SigV4Rules()
-    private let known = TTLCache<KeyName, KnownKey, ClusterError>(
+    private let known = TTLCache<KeyName, KnownKey>(
         lifetime: RequestAuthenticator.keyLifetime, maxEntries: RequestAuthenticator.maxKeys,
         maxNegativeEntries: RequestAuthenticator.maxNegativeEntries)
 
-    private let proofs = TTLCache<ProofName, SigV2Verdict, ClusterError>(
+    private let proofs = TTLCache<ProofName, SigV2Verdict>(
         lifetime: RequestAuthenticator.keyLifetime, maxEntries: RequestAuthenticator.maxProofs,
         maxNegativeEntries: 0)
 
@@ -203,7 +203,6 @@ package final class RequestAuthenticator: Sendable {
         }
         let name = ProofName(accessKey: accessKey, sha256: SHA256.hash(text + signature))
         let verdict = try await self.proofs.value(name, in: self.environment, deadline: deadline) {
-            () async throws(ClusterError) -> SigV2Verdict? in
             let proof = try await self.cluster.checkSigV2(
                 of: id, over: text, signature: signature, deadline: deadline)
             switch proof {
@@ -225,9 +224,7 @@ package final class RequestAuthenticator: Sendable {
 
     /// Returns the key's principal, or `nil` if its owner is disabled or has changed their password
     /// since.
-    private func principal(
-        of key: AccessKey, deadline: Instant
-    ) async throws(ClusterError) -> Principal? {
+    private func principal(of key: AccessKey, deadline: Instant) async throws -> Principal? {
         let user = try await self.cluster.user(key.owner, deadline: deadline)
         guard user?.isDisabled != true, !key.isRevoked(by: user) else { return nil }
         return Principal(key, teams: user?.teams ?? [])
@@ -253,7 +250,7 @@ package final class RequestAuthenticator: Sendable {
         else { throw Refusal(of: unknown) }
         let found = try await self.known.value(
             KeyName(accessKey: name, scope: scope), in: self.environment, deadline: deadline
-        ) { () async throws(ClusterError) -> KnownKey? in
+        ) {
             guard
                 let (stored, key) = try await self.cluster.signingKey(
                     of: accessKey, scope: scope, deadline: deadline),

@@ -17,7 +17,6 @@ extension AccessError: CustomStringConvertible {
         case .bodyMismatch(let digest): "the body does not match its \(digest.rawValue)"
         case .bodyIncomplete: "the body does not match its stated length"
         case .bodyTooLarge(let limit): "the body exceeds the limit of \(limit) bytes"
-        case .source(let error): "could not read the body: \(error)"
         case .unavailable(let reason): "unavailable: \(reason)"
         case .diskFull(let reason): "out of disk space: \(reason)"
         case .quotaExceeded: "quota exceeded"
@@ -35,7 +34,7 @@ extension BodyError: CustomStringConvertible {
         case .truncated: "unexpected end of the body"
         case .tooSlow: "the client is too slow"
         case .revoked: "access was revoked"
-        case .malformed(let reason), .connection(let reason), .unavailable(let reason): reason
+        case .malformed(let reason), .connection(let reason): reason
         }
     }
 }

@@ -28,8 +28,6 @@ package enum AccessError: Error, Equatable, Sendable {
     /// The body is shorter or longer than the client stated.
     case bodyIncomplete
     case bodyTooLarge(limitBytes: UInt64)
-    /// The body could not be read, for example because the client disconnected or is too slow.
-    case source(BodyError)
     /// Too few stores are reachable, or a group has no leader. Nothing was committed, and the
     /// client can retry.
     case unavailable(String)
@@ -49,7 +47,7 @@ package enum AccessError: Error, Equatable, Sendable {
     /// An internal error: the state violates an invariant.
     case broken(String)
 
-    init(_ error: ClusterError) {
+    package init(_ error: ClusterError) {
         switch error {
         case .unavailable(let reason): self = .unavailable(reason)
         case .diskFull(let reason): self = .diskFull(reason)
@@ -69,7 +67,7 @@ package enum DeclaredDigest: String, Equatable, Sendable {
     case chunk = "chunk hashes"
 }
 
-/// An error from reading a request body.
+/// An error from receiving a request body.
 package enum BodyError: Error, Equatable, Sendable {
     /// The connection closed in the middle of the body.
     case truncated
@@ -78,19 +76,19 @@ package enum BodyError: Error, Equatable, Sendable {
     case connection(String)
     /// The client's access was revoked during the upload.
     case revoked
-    /// The client's access could not be revalidated, for the given reason.
-    case unavailable(String)
 }
 
 /// The content of a new object, such as a request body, a file or an array.
+///
+/// Whatever it throws reaches the caller of the write unchanged.
 package protocol BodySource: AnyObject {
     /// Returns at most `limit` more bytes, or an empty array at the end.
-    func next(upTo limit: Int) async throws(BodyError) -> [UInt8]
+    func next(upTo limit: Int) async throws -> [UInt8]
 
     /// Reads at least one byte into the range `part` of `bytes`.
     ///
     /// - Returns: The number of bytes read, or 0 at the end.
-    func read(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyError) -> Int
+    func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int
 
     /// Additional checksums to store with the object. They are valid once the source has reached
     /// its end and verified them.
@@ -98,9 +96,7 @@ package protocol BodySource: AnyObject {
 }
 
 extension BodySource {
-    package func read(
-        into bytes: inout [UInt8], at part: Range<Int>
-    ) async throws(BodyError) -> Int {
+    package func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
         let next = try await self.next(upTo: part.count)
         bytes.replaceSubrange(part.prefix(next.count), with: next)
         return next.count
@@ -114,7 +110,7 @@ package final class BytesSource: BodySource {
     private var rest: ArraySlice<UInt8>
     package init(_ bytes: [UInt8]) { self.rest = bytes[...] }
 
-    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    package func next(upTo limit: Int) async throws -> [UInt8] {
         let part = self.rest.prefix(limit)
         self.rest = self.rest.dropFirst(limit)
         return Array(part)

@@ -103,16 +103,16 @@ package final class AccessLease: Sendable {
     /// - Parameter slack: How long before that they run already, for a caller that polls.
     /// - Throws: `.forbidden` once any check has failed, even if access is granted again;
     ///   `.unavailable` if metadata hasn't responded within the grace period and the stall timeout.
-    package func validate(slack: Duration = .zero) async throws(AccessError) {
+    package func validate(slack: Duration = .zero) async throws {
         let now = self.loop.now
         let due = self.state.withLock { $0.isRevoked || now + slack >= $0.nextCheck ? $0 : nil }
         guard let due else { return }
-        guard !due.isRevoked else { throw .forbidden }
+        guard !due.isRevoked else { throw AccessError.forbidden }
         let mayContinue = now + MetadataOutage.timeout < due.confirmed + due.gracePeriod
         let deadline = now + (mayContinue ? MetadataOutage.timeout : Self.stallTimeout)
         let failure = try await self.run(due.checks, by: deadline)
         if let failure, !mayContinue {
-            throw .unavailable("could not revalidate access: \(failure)")
+            throw AccessError.unavailable("could not revalidate access: \(failure)")
         }
         let (end, isConfirmed) = (self.loop.now, failure == nil)
         self.state.withLock { state in
@@ -127,18 +127,18 @@ package final class AccessLease: Sendable {
     /// transfer that has already begun.
     ///
     /// - Throws: `.forbidden` if a check has failed, or `.unavailable` if one has no answer.
-    package func confirm(by deadline: Instant) async throws(AccessError) {
+    package func confirm(by deadline: Instant) async throws {
         let now = self.loop.now
         guard self.state.withLock({ $0.isRevoked || now >= $0.nextConfirmation }) else { return }
         try await self.recheck(by: deadline)
     }
 
     /// Like `confirm`, but whether or not the checks are due.
-    package func recheck(by deadline: Instant) async throws(AccessError) {
+    package func recheck(by deadline: Instant) async throws {
         let (now, due) = (self.loop.now, self.state.withLock { $0 })
-        guard !due.isRevoked else { throw .forbidden }
+        guard !due.isRevoked else { throw AccessError.forbidden }
         if let failure = try await self.run([due.afterWait] + due.checks, by: deadline) {
-            throw .unavailable("could not revalidate access: \(failure)")
+            throw AccessError.unavailable("could not revalidate access: \(failure)")
         }
         let next = self.loop.now + Self.period
         self.state.withLock { state in
@@ -148,9 +148,7 @@ package final class AccessLease: Sendable {
     }
 
     /// Runs checks until one fails, and returns the error of one that had no answer.
-    private func run(
-        _ checks: [Check?], by deadline: Instant
-    ) async throws(AccessError) -> (any Error)? {
+    private func run(_ checks: [Check?], by deadline: Instant) async throws -> (any Error)? {
         var isGranted = true
         var failure: (any Error)?
         for case let check? in checks where isGranted {
@@ -158,7 +156,7 @@ package final class AccessLease: Sendable {
         }
         guard isGranted else {
             self.state.withLock { $0.isRevoked = true }
-            throw .forbidden
+            throw AccessError.forbidden
         }
         return failure
     }

@@ -2,7 +2,7 @@ import Catalog
 import ClusterClient
 import Primitives
 
-/// Sends commands and queries to the metadata groups, and reports failures as `AccessError`.
+/// Sends commands and queries to the metadata groups, under a request's lease.
 package struct Metadata: Sendable {
     package let cluster: ClusterClient
     /// The lease to confirm before every command, or `nil` for work outside a request.
@@ -13,18 +13,14 @@ package struct Metadata: Sendable {
     ///
     /// - Throws: `.forbidden` if the lease was revoked; `.unavailable` or `.diskFull` if the
     ///   command was not applied; `.outcomeUnknown` if it may have been.
-    package func submit<C: Command>(
-        _ command: C, deadline: Instant
-    ) async throws(AccessError) -> C.Outcome {
-        guard let lease = self.lease else {
-            return try await self.mappingErrors { () throws(ClusterError) in
-                try await self.cluster.submit(command, deadline: deadline)
-            }
-        }
+    package func submit<C: Command>(_ command: C, deadline: Instant) async throws -> C.Outcome {
         do throws(ClusterError) {
+            guard let lease = self.lease else {
+                return try await self.cluster.submit(command, deadline: deadline)
+            }
             let outcome = try await self.cluster.submit(command, deadline: deadline) {
                 () async throws(ClusterError) in
-                do throws(AccessError) { try await lease.confirm(by: deadline) } catch {
+                do { try await lease.confirm(by: deadline) } catch {
                     throw .unavailable("\(error)")
                 }
                 try lease.requireClient()
@@ -35,7 +31,9 @@ package struct Metadata: Sendable {
             }
             return outcome
         } catch {
-            if case .unavailable = error, lease.isRevoked { throw .forbidden }
+            if case .unavailable = error, self.lease?.isRevoked == true {
+                throw AccessError.forbidden
+            }
             throw AccessError(error)
         }
     }
@@ -45,44 +43,31 @@ package struct Metadata: Sendable {
     ///
     /// - Throws: `.forbidden` if the lease was revoked, or `.unavailable` if that is unknown or the
     ///   client has disconnected.
-    package func authorizeJob(deadline: Instant) async throws(AccessError) {
+    package func authorizeJob(deadline: Instant) async throws {
         guard let lease = self.lease else { return }
         try await lease.confirm(by: deadline)
-        do throws(ClusterError) { try lease.requireClient() } catch { throw AccessError(error) }
+        try lease.requireClient()
         lease.noteWrite()
     }
 
     /// Runs a query on the group that owns its slot.
     ///
-    /// - Throws: `.unavailable` if the group doesn't respond before the deadline.
+    /// - Throws: `ClusterError` if the group doesn't respond before the deadline.
     package func query<Q: Query>(
         _ query: Q, deadline: Instant
-    ) async throws(AccessError) -> QueryResult<Q.Answer> {
-        try await self.mappingErrors { () throws(ClusterError) in
-            try await self.cluster.query(query, deadline: deadline)
-        }
+    ) async throws -> QueryResult<Q.Answer> {
+        try await self.cluster.query(query, deadline: deadline)
     }
 
     /// Returns whether the cluster has reached a version, so that its formats may be used.
-    package func hasReached(
-        _ version: ClusterVersion, deadline: Instant
-    ) async throws(AccessError) -> Bool {
-        try await self.mappingErrors { () throws(ClusterError) in
-            try await self.cluster.hasReached(version, by: deadline)
-        }
+    package func hasReached(_ version: ClusterVersion, deadline: Instant) async throws -> Bool {
+        try await self.cluster.hasReached(version, by: deadline)
     }
 
     /// Throws `.upgradeRequired` unless the cluster has reached a version.
-    package func require(_ version: ClusterVersion, deadline: Instant) async throws(AccessError) {
+    package func require(_ version: ClusterVersion, deadline: Instant) async throws {
         guard try await self.hasReached(version, deadline: deadline) else {
-            throw .upgradeRequired(version)
+            throw AccessError.upgradeRequired(version)
         }
-    }
-
-    /// Runs a cluster call and converts its error to an `AccessError`.
-    package func mappingErrors<Value>(
-        _ ask: () async throws(ClusterError) -> Value
-    ) async throws(AccessError) -> Value {
-        do throws(ClusterError) { return try await ask() } catch { throw AccessError(error) }
     }
 }

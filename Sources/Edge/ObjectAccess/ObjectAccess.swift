@@ -77,26 +77,24 @@ package final class ObjectAccess: ObjectStore {
     package func delete(
         _ key: ObjectKey, in bucket: BucketName, precondition: ObjectPrecondition = .none,
         deadline: Instant
-    ) async throws(AccessError) -> Deletion {
+    ) async throws -> Deletion {
         let delete = DeleteObject(bucket: bucket, key: key, precondition: precondition)
         switch try await self.metadata.submit(delete, deadline: deadline) {
         case .objectDeleted: return .gone
         case .objectHidden(let marker): return .hidden(by: marker)
-        case .noSuchBucket: throw .noSuchBucket(bucket)
-        case .preconditionFailed: throw .preconditionFailed
-        case .noSuchKey: throw .noSuchKey
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
+        case .preconditionFailed: throw AccessError.preconditionFailed
+        case .noSuchKey: throw AccessError.noSuchKey
         }
     }
 
     /// Returns one page of objects, which reflects every write acknowledged before the call.
     ///
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
-    package func list(
-        _ list: ListObjects, deadline: Instant
-    ) async throws(AccessError) -> ObjectPage {
+    package func list(_ list: ListObjects, deadline: Instant) async throws -> ObjectPage {
         switch try await self.metadata.query(ObjectsQuery(list), deadline: deadline) {
         case .found(let page): return page
-        case .noSuchBucket, .absent: throw .noSuchBucket(list.bucket)
+        case .noSuchBucket, .absent: throw AccessError.noSuchBucket(list.bucket)
         }
     }
 }

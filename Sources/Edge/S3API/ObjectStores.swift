@@ -19,11 +19,10 @@ struct ObjectStores {
     }
 
     /// Returns the store that resolves a bucket's keys.
-    func store(of name: BucketName, deadline: Instant) async throws(AccessError) -> any ObjectStore
-    {
+    func store(of name: BucketName, deadline: Instant) async throws -> any ObjectStore {
         let bucket = try await self.plain.buckets.cachedBucket(name, deadline: deadline)
         guard bucket.isDrive else { return self.plain }
-        guard let drives = self.drives else { throw .forbidden }
+        guard let drives = self.drives else { throw AccessError.forbidden }
         return drives
     }
 }

@@ -25,7 +25,14 @@ package struct S3Refusal: RefusalConvertible, Equatable, Sendable {
 
     /// Converts whatever a handler throws.
     package init(of error: any Error) {
-        self = error as? S3Refusal ?? S3Refusal(Refusal(of: error))
+        self =
+            switch error as? AWSChunkedDecoder.Failure {
+            case nil: error as? S3Refusal ?? S3Refusal(Refusal(of: error))
+            case .truncated: S3Refusal(Refusal(.incompleteBody))
+            case .trailer: S3Refusal(.malformedTrailer)
+            case .chunkLine, .chunkEnd, .trailingBytes:
+                S3Refusal(.invalidRequest, "The aws-chunked body is malformed")
+            }
     }
 
     /// Returns a 405 error that lists the allowed methods.

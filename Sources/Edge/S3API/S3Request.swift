@@ -20,7 +20,7 @@ package struct S3Request {
     var deadline: Instant { self.exchange.deadline }
     var access: ObjectAccess { self.stores.plain }
 
-    func store(of bucket: BucketName) async throws(AccessError) -> any ObjectStore {
+    func store(of bucket: BucketName) async throws -> any ObjectStore {
         try await self.stores.store(of: bucket, deadline: self.deadline)
     }
 
@@ -62,16 +62,10 @@ package struct S3Request {
             statesChecksum: statesChecksum)
         let body = self.body(put.form)
         var collected: [UInt8] = []
-        var isOver = false
-        do {
-            while !isOver {
-                let bytes = try await body.next(upTo: 64 << 10)
-                if bytes.isEmpty { break }
-                collected += bytes
-                isOver = collected.count > limitBytes
-            }
-        } catch { throw body.refusal ?? error }
-        if isOver { throw S3Refusal(.maxMessageLengthExceeded) }
+        while case let bytes = try await body.next(upTo: 64 << 10), !bytes.isEmpty {
+            collected += bytes
+            if collected.count > limitBytes { throw S3Refusal(.maxMessageLengthExceeded) }
+        }
         try put.check(collected)
         return collected
     }

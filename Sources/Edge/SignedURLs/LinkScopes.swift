@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Gateway
 import IORuntime
 import ObjectAccess
@@ -39,13 +40,11 @@ package final class LinkScope: Sendable {
 /// A source of the metadata in a `LinkScope`.
 package protocol LinkScopeSource: Sendable {
     /// Returns the bucket, bypassing caches.
-    func currentBucket(_ name: BucketName, deadline: Instant) async throws(AccessError) -> Bucket
+    func currentBucket(_ name: BucketName, deadline: Instant) async throws -> Bucket
     /// Returns the current revocation list, or `nil` if the bucket doesn't exist.
-    func revokedLinks(
-        of bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> RevokedLinks?
+    func revokedLinks(of bucket: BucketName, deadline: Instant) async throws -> RevokedLinks?
     /// Returns the user with this owner ID, or `nil` if the owner isn't a user.
-    func user(_ owner: OwnerID, deadline: Instant) async throws(AccessError) -> User?
+    func user(_ owner: OwnerID, deadline: Instant) async throws -> User?
 }
 
 extension Buckets: LinkScopeSource {}
@@ -78,9 +77,9 @@ package final class LinkScopes: Sendable {
 
     private let environment: any Environment
     private let source: any LinkScopeSource
-    private let lists = TTLCache<ListName, List, AccessError>(
+    private let lists = TTLCache<ListName, List>(
         lifetime: LinkScopes.listLifetime, maxEntries: LinkScopes.maxLists, maxNegativeEntries: 0)
-    private let scopes = TTLCache<BucketName, LinkScope, AccessError>(
+    private let scopes = TTLCache<BucketName, LinkScope>(
         lifetime: LinkScopes.lifetime, maxStaleAge: LinkScopes.maxStaleAge,
         maxEntries: LinkScopes.maxBuckets, maxNegativeEntries: 0)
 
@@ -89,36 +88,32 @@ package final class LinkScopes: Sendable {
         self.source = source
     }
 
-    package func scope(
-        of name: BucketName, deadline: Instant
-    ) async throws(AccessError) -> LinkScope {
+    package func scope(of name: BucketName, deadline: Instant) async throws -> LinkScope {
         let scope = try await self.scopes.valueOrStale(
             name, in: self.environment, deadline: deadline, isUnavailable: Self.isUnavailable
-        ) { (deadline) async throws(AccessError) -> LinkScope? in
+        ) { deadline in
             try await self.fetch(name, deadline: deadline)
         }
-        guard let scope else { throw .noSuchBucket(name) }
+        guard let scope else { throw AccessError.noSuchBucket(name) }
         return scope
     }
 
     /// Replaces a stale scope, or throws.
-    func revalidate(_ name: BucketName, deadline: Instant) async throws(AccessError) {
+    func revalidate(_ name: BucketName, deadline: Instant) async throws {
         try await self.scopes.revalidate(name, in: self.environment, deadline: deadline) {
-            () async throws(AccessError) in try await self.fetch(name, deadline: deadline)
+            try await self.fetch(name, deadline: deadline)
         }
     }
 
-    private static func isUnavailable(_ error: AccessError) -> Bool {
-        if case .unavailable = error { true } else { false }
+    private static func isUnavailable(_ error: any Error) -> Bool {
+        if case ClusterError.unavailable = error { true } else { false }
     }
 
     /// Invalidates a scope after this edge has changed it.
     func forget(_ name: BucketName) { self.scopes.forget(name) }
 
     /// Fetches a scope. Returns `nil` if the bucket was deleted in the meantime.
-    private func fetch(
-        _ name: BucketName, deadline: Instant
-    ) async throws(AccessError) -> LinkScope? {
+    private func fetch(_ name: BucketName, deadline: Instant) async throws -> LinkScope? {
         let bucket = try await self.source.currentBucket(name, deadline: deadline)
         let user = try await self.source.user(bucket.owner, deadline: deadline)
         guard bucket.links.revokedCount > 0 else {
@@ -126,7 +121,6 @@ package final class LinkScopes: Sendable {
         }
         let key = ListName(bucket: name, revision: bucket.links.revision)
         let list = try await self.lists.value(key, in: self.environment, deadline: deadline) {
-            () async throws(AccessError) -> List? in
             let found = try await self.source.revokedLinks(of: name, deadline: deadline)
             return found.map { List(links: $0.links, revoked: Set($0.revoked.map(\.number))) }
         }

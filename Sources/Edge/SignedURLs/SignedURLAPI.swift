@@ -202,11 +202,8 @@ package final class SignedURLAPI: EdgeAPI {
         }
         let body = ExchangeBody(exchange, limitBytes: limitBytes)
         let options = try PutOptions(head)
-        let stored: StoredObject
-        do {
-            stored = try await ObjectAccess(self.access, lease: exchange.lease).put(
-                key, in: bucket, body, options, on: exchange.loop, deadline: exchange.deadline)
-        } catch { throw body.refusal ?? error }
+        let stored = try await ObjectAccess(self.access, lease: exchange.lease).put(
+            key, in: bucket, body, options, on: exchange.loop, deadline: exchange.deadline)
         var headers = exchange.makeHeaders()
         headers.add(etag: stored.etag)
         headers.addChecked("x-holdfast-sha256", Hex.encode(stored.sha256))

@@ -36,7 +36,7 @@ final class SignerKeys: Sendable {
 
     private let environment: any Environment
     private let source: any LinkKeySource
-    private let cache = TTLCache<Name, Signers, ClusterError>(
+    private let cache = TTLCache<Name, Signers>(
         lifetime: SignerKeys.lifetime, maxStaleAge: SignerKeys.maxStaleAge,
         maxEntries: 1, maxNegativeEntries: 0)
 
@@ -45,24 +45,23 @@ final class SignerKeys: Sendable {
         self.source = source
     }
 
-    func signers(deadline: Instant) async throws(ClusterError) -> Signers {
+    func signers(deadline: Instant) async throws -> Signers {
         let signers = try await self.cache.valueOrStale(
             .all, in: self.environment, deadline: deadline
-        ) {
-            (deadline) async throws(ClusterError) -> Signers? in
+        ) { deadline in
             try await self.fetch(deadline: deadline)
         }
         return signers ?? [:]
     }
 
     /// Replaces stale keys, or throws.
-    func revalidate(deadline: Instant) async throws(ClusterError) {
+    func revalidate(deadline: Instant) async throws {
         try await self.cache.revalidate(.all, in: self.environment, deadline: deadline) {
-            () async throws(ClusterError) in try await self.fetch(deadline: deadline)
+            try await self.fetch(deadline: deadline)
         }
     }
 
-    private func fetch(deadline: Instant) async throws(ClusterError) -> Signers {
+    private func fetch(deadline: Instant) async throws -> Signers {
         var signers: Signers = [:]
         for key in try await self.source.linkKeys(deadline: deadline) {
             signers[key.id] = Signer(key)

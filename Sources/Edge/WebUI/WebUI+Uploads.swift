@@ -57,24 +57,21 @@ extension WebUI {
             do {
                 _ = try await self.drives.store(
                     files, upload, on: exchange.loop, deadline: exchange.deadline)
-            } catch { throw files.refusal ?? Self.refusalForVisitor(error) }
+            } catch { throw Self.refusalForVisitor(error) }
             names.append(name)
         }
         await Self.respond(Self.uploadPage(of: opened.link).received(names, at: root), exchange)
     }
 
     private static func nextName(in files: FormFiles) async throws -> String? {
-        do throws(BodyError) {
+        do {
             while let text = try await files.nextFile() {
                 // An empty file input submits a part with an empty file name.
                 let name = text.splitBytes(separator: "/").last?.splitBytes(separator: "\\").last
                 if let name { return String(name) }
             }
             return nil
-        } catch {
-            if case .malformed(let reason) = error { throw Refusal(.invalidRequest, reason) }
-            throw files.refusal ?? error
-        }
+        } catch BodyError.malformed(let reason) { throw Refusal(.invalidRequest, reason) }
     }
 
     // MARK: Chunks
@@ -161,7 +158,7 @@ extension WebUI {
             stored = try await uploads.store(
                 number, of: upload, name, body, stated: DeclaredBody(), by: opened.subject,
                 on: exchange.loop, deadline: exchange.deadline)
-        } catch { throw body.refusal ?? Self.refusalForVisitor(error) }
+        } catch { throw Self.refusalForVisitor(error) }
         guard let stored else { throw Self.noSuchUpload }
         return ["complete": .bool(stored.file != nil)]
     }

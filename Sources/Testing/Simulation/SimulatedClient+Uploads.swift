@@ -7,15 +7,12 @@ extension SimulatedClient {
     package func copy(
         _ source: ObjectKey, to target: ObjectKey, through machine: SimulatedNode
     ) async -> Reply<CompletedObject> {
-        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
-            let outcome = try await access.copy(
+        await self.withAccess(on: machine) { access, loop, deadline in
+            try await access.copy(
                 CopySource(ObjectName(bucket: self.bucket, key: source)),
                 to: ObjectName(bucket: self.bucket, key: target), CopyOptions(), on: loop,
                 deadline: deadline
-            ) { _ -> Never? in nil }
-            switch outcome {
-            case .success(let copied): return copied
-            }
+            ) { _ in }
         }
     }
 }
@@ -25,7 +22,7 @@ extension SimulatedClient {
     package func openUpload(
         of key: ObjectKey, through machine: SimulatedNode
     ) async -> Reply<UploadID> {
-        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, _, deadline in
             try await access.openUpload(
                 of: key, in: self.bucket, attributes: ObjectAttributes(), deadline: deadline)
         }
@@ -35,7 +32,7 @@ extension SimulatedClient {
         _ number: PartNumber, of upload: UploadID, of key: ObjectKey, _ body: [UInt8],
         through machine: SimulatedNode
     ) async -> Reply<StoredPart> {
-        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, loop, deadline in
             var stated = DeclaredBody()
             stated.sizeBytes = UInt64(body.count)
             return try await access.putPart(
@@ -48,15 +45,11 @@ extension SimulatedClient {
     package func completeUpload(
         _ upload: UploadID, of key: ObjectKey, etag: ObjectETag, through machine: SimulatedNode
     ) async -> Reply<CompletedObject> {
-        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
-            let outcome = try await access.completeUpload(
+        await self.withAccess(on: machine) { access, loop, deadline in
+            try await access.completeUpload(
                 upload, of: key, in: self.bucket, on: loop, deadline: deadline
-            ) { contents -> Result<UploadCompletion, Never> in
-                .success(
-                    UploadCompletion(parts: contents.parts.map(\.number), etag: etag))
-            }
-            switch outcome {
-            case .success(let object): return object
+            ) { contents in
+                UploadCompletion(parts: contents.parts.map(\.number), etag: etag)
             }
         }
     }

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import FileClient
 import HTTPTransport
 import IORuntime
@@ -28,7 +29,7 @@ import Telemetry
     package func createBucket(
         through machine: SimulatedNode
     ) async -> Reply<Buckets.BucketCreation> {
-        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, _, deadline in
             guard let owner = OwnerID(NewCluster.firstOwner) else {
                 brokenInvariant("the first owner's name is valid")
             }
@@ -54,7 +55,7 @@ import Telemetry
         _ key: ObjectKey, _ body: [UInt8], _ precondition: ObjectPrecondition = .none,
         declaring chunks: [DeclaredChunk] = [], through machine: SimulatedNode
     ) async -> Reply<StoredObject> {
-        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, loop, deadline in
             var options = PutOptions()
             options.precondition = precondition
             options.statedChunks = chunks
@@ -69,7 +70,7 @@ import Telemetry
         _ key: ObjectKey, through machine: SimulatedNode,
         from source: @escaping @Sendable (any EventLoop) -> any BodySource
     ) async -> Reply<StoredObject> {
-        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, loop, deadline in
             try await access.put(
                 key, in: self.bucket, source(loop), PutOptions(), on: loop, deadline: deadline)
         }
@@ -79,7 +80,7 @@ import Telemetry
     package func enableVersioning(
         for lifetime: Duration? = nil, through machine: SimulatedNode
     ) async -> Reply<Bool> {
-        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, _, deadline in
             try await access.buckets.setVersionLifetime(
                 lifetime, of: self.bucket, deadline: deadline)
             try await access.buckets.setVersioning(.enabled, of: self.bucket, deadline: deadline)
@@ -94,7 +95,7 @@ import Telemetry
         _ key: ObjectKey, version: VersionName? = nil, range: Range<UInt64>? = nil,
         through machine: SimulatedNode
     ) async -> Reply<FetchedObject> {
-        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, loop, deadline in
             let reader = try await access.read(
                 HashedObject(key, in: self.bucket), version: version, on: loop,
                 deadline: deadline)
@@ -106,7 +107,7 @@ import Telemetry
     }
 
     package func delete(_ key: ObjectKey, through machine: SimulatedNode) async -> Reply<Bool> {
-        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, _, deadline in
             try await access.delete(key, in: self.bucket, deadline: deadline)
             return true
         }
@@ -114,7 +115,7 @@ import Telemetry
 
     /// Returns the first page of the bucket's keys.
     package func list(through machine: SimulatedNode) async -> Reply<[ObjectKey]> {
-        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, _, deadline in
             let page = try await access.list(ListObjects(bucket: self.bucket), deadline: deadline)
             return page.entries.map(\.key)
         }
@@ -124,7 +125,7 @@ import Telemetry
     package func withAccess<Value: Sendable>(
         on machine: SimulatedNode,
         _ work:
-            @escaping @Sendable (ObjectAccess, any EventLoop, Instant) async throws(AccessError)
+            @escaping @Sendable (ObjectAccess, any EventLoop, Instant) async throws
             -> Value
     ) async -> Reply<Value> {
         guard let node = self.cluster.node(on: machine) else {
@@ -134,9 +135,9 @@ import Telemetry
         let loop = environment.simulatedLoops[0]
         let limit = self.requestTimeout
         return await self.cluster.run(on: machine, timeout: limit + .seconds(20)) {
-            do throws(AccessError) {
+            do {
                 return .success(try await work(node.access, loop, environment.now + limit))
-            } catch { return .failure(error) }
+            } catch { return .failure(AccessError(of: error)) }
         }
     }
 }
@@ -218,6 +219,13 @@ package enum ErrorClass: Sendable {
 }
 
 extension AccessError {
+    /// Converts whatever an operation throws.
+    package init(of error: any Error) {
+        self =
+            error as? AccessError ?? (error as? ClusterError).map { AccessError($0) }
+            ?? .broken("\(error)")
+    }
+
     package var classification: ErrorClass {
         switch self {
         case .unavailable, .overloaded, .diskFull: .notApplied
@@ -225,9 +233,8 @@ extension AccessError {
         case .outcomeUnknown: .unknown
         case .noSuchBucket, .noSuchKey, .noSuchVersion, .isDeleteMarker, .noSuchUpload,
             .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .bodyMismatch,
-            .bodyIncomplete, .bodyTooLarge, .source, .unusablePath, .quotaExceeded,
-            .upgradeRequired, .encodedContent,
-            .locked, .broken:
+            .bodyIncomplete, .bodyTooLarge, .quotaExceeded, .upgradeRequired, .unusablePath,
+            .encodedContent, .locked, .broken:
             .unexpected
         }
     }

@@ -24,13 +24,11 @@ extension APIClient {
         guard let user = UserName(name) else { brokenInvariant("the name is valid") }
         let reply = await SimulatedClient(cluster, bucket: user.drive).withAccess(
             on: cluster.machines[0]
-        ) { access, _, deadline throws(AccessError) in
+        ) { access, _, deadline in
             let cluster = access.metadata.cluster
-            return try await access.metadata.mappingErrors { () throws(ClusterError) in
-                let key = try await cluster.generateBucketKey(for: user.drive, deadline: deadline)
-                let group = try await cluster.owner(of: user.slot, deadline: deadline)
-                return (key.bytes, group)
-            }
+            let key = try await cluster.generateBucketKey(for: user.drive, deadline: deadline)
+            let group = try await cluster.owner(of: user.slot, deadline: deadline)
+            return (key.bytes, group)
         }
         guard let (wrappedKey, group) = try reply?.get() else {
             throw StepError(step: "generating the key of \(name)")

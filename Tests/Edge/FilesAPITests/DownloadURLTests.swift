@@ -164,10 +164,8 @@ extension APIClient {
             epochs: LinkEpochs(bucket: Epoch(0), creator: Epoch(0)))
         draft.user = user.map { LinkUser(name: $0, session: nil) }
         let reply = await testbed.client.withAccess(on: machine) {
-            [draft] access, _, deadline throws(AccessError) in
-            try await access.metadata.mappingErrors { () throws(ClusterError) in
-                try await access.metadata.cluster.signLinks([draft], deadline: deadline)
-            }
+            [draft] access, _, deadline in
+            try await access.metadata.cluster.signLinks([draft], deadline: deadline)
         }
         guard case .success(.signed(let queries)) = reply else { return nil }
         return queries.first

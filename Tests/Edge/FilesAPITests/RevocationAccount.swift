@@ -73,7 +73,7 @@ struct RevocationAccount: Sendable {
         let name = try #require(UserName(user.name))
         let bucket = try #require(BucketName("\(name)-files"))
         _ = try await testbed.retry {
-            await $0.withAccess(on: testbed[0]) { access, _, deadline throws(AccessError) in
+            await $0.withAccess(on: testbed[0]) { access, _, deadline in
                 try await access.buckets.createBucket(bucket, owner: name.owner, deadline: deadline)
             }
         }

@@ -91,7 +91,7 @@ final class FaultySource: BodySource {
         self.error = error
     }
 
-    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    func next(upTo limit: Int) async throws -> [UInt8] {
         if self.rest.isEmpty, let error = self.error { throw error }
         let part = self.rest.prefix(min(limit, 40_000))
         self.rest = self.rest.dropFirst(part.count)

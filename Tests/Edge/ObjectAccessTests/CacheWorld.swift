@@ -121,13 +121,17 @@ final class RemoteFile: ChunkSource {
     /// The frames of every fetch so far.
     var fetches: [Range<Int>] { self.line.withLock { $0.fetches } }
 
-    func run(at position: UInt64, deadline: Instant) throws(AccessError) -> ChunkRun {
+    func run(at position: UInt64, deadline: Instant) throws -> ChunkRun {
         let run = self.whole.limited(from: position, maxChunks: self.chunksPerRun)
-        do { return try ChunkRun(decoding: run.encoded) } catch { throw .broken("\(error)") }
+        do { return try ChunkRun(decoding: run.encoded) } catch {
+            throw AccessError.broken("\(error)")
+        }
     }
 
-    func frames(_ request: FrameRequest) throws(AccessError) -> SealedFrames {
-        guard let chunk = self.sealed[request.chunk.name] else { throw .unreadable("no chunk") }
+    func frames(_ request: FrameRequest) throws -> SealedFrames {
+        guard let chunk = self.sealed[request.chunk.name] else {
+            throw AccessError.unreadable("no chunk")
+        }
         var joined: [UInt8] = []
         for piece in chunk.sealed { joined += piece }
         return SealedFrames(
@@ -137,7 +141,7 @@ final class RemoteFile: ChunkSource {
 
     func fetch(
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> VerifiedFrames {
+    ) async throws -> VerifiedFrames {
         let frames = try self.frames(request)
         let arrival = self.line.withLock { line in
             line.fetches.append(request.frames)
@@ -147,7 +151,7 @@ final class RemoteFile: ChunkSource {
             return line.busyUntil
         }
         do { try await loop.sleep(for: arrival - loop.now) } catch {
-            throw .unavailable("cancelled")
+            throw AccessError.unavailable("cancelled")
         }
         return try request.verify(frames)
     }

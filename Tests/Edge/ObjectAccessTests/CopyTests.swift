@@ -20,9 +20,8 @@ import Testing
     ) async throws -> CompletedObject {
         try await world.access.copy(
             CopySource(source), to: target, options, on: world.loop,
-            deadline: world.loop.now + .seconds(20),
-            check: check
-        ).get()
+            deadline: world.loop.now + .seconds(20)
+        ) { if let refusal = check($0) { throw refusal } }
     }
 
     private static func bytes(of name: ObjectName, in world: AccessWorld) async throws -> [UInt8] {

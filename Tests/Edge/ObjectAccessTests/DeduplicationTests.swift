@@ -162,12 +162,12 @@ private final class InterruptedSource: BodySource {
         self.interrupt = interrupt
     }
 
-    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    func next(upTo limit: Int) async throws -> [UInt8] {
         let bytes = try await self.source.next(upTo: limit)
         self.position += bytes.count
         if self.position >= self.place, let interrupt = self.interrupt {
             self.interrupt = nil
-            do { try interrupt() } catch { throw .connection("\(error)") }
+            do { try interrupt() } catch { throw BodyError.connection("\(error)") }
         }
         return bytes
     }

@@ -143,9 +143,11 @@ private final class SlowSource: BodySource {
         self.loop = loop
     }
 
-    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    func next(upTo limit: Int) async throws -> [UInt8] {
         guard !self.rest.isEmpty else { return [] }
-        do { try await self.loop.sleep(for: self.interval) } catch { throw .connection("cut") }
+        do { try await self.loop.sleep(for: self.interval) } catch {
+            throw BodyError.connection("cut")
+        }
         let part = self.rest.prefix(min(limit, self.dripBytes))
         self.rest = self.rest.dropFirst(part.count)
         return Array(part)

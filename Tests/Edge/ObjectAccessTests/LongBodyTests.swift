@@ -67,7 +67,7 @@ import Testing
         let world = try Self.world()
         world.run {
             let source = FaultySource(someBytes(Self.rowBytes * 2), error: .truncated)
-            await #expect(throws: AccessError.source(.truncated)) {
+            await #expect(throws: BodyError.truncated) {
                 _ = try await world.put("long", source)
             }
             await #expect(throws: AccessError.noSuchKey) { _ = try await world.get("long") }
@@ -143,9 +143,9 @@ import Testing
                 deadline: world.loop.now + .seconds(20))
             try world.cluster.group.sweep()
             var failure: AccessError?
-            do throws(AccessError) {
+            do {
                 while let part = try await reader.next() { read += part }
-            } catch { failure = error }
+            } catch { failure = error as? AccessError }
             guard case .unreadable = failure else {
                 Issue.record("the reader ended with \(String(describing: failure))")
                 return
@@ -226,8 +226,10 @@ private final class SlowSource: BodySource {
         self.loop = loop
     }
 
-    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
-        do { try await self.loop.sleep(for: self.pause) } catch { throw .connection("cancelled") }
+    func next(upTo limit: Int) async throws -> [UInt8] {
+        do { try await self.loop.sleep(for: self.pause) } catch {
+            throw BodyError.connection("cancelled")
+        }
         return try await self.source.next(upTo: min(limit, LongBodyTests.chunkBytes))
     }
 }

@@ -8,7 +8,7 @@ import Testing
 /// How `TTLCache` behaves while metadata is unavailable.
 struct MetadataOutageTests {
     private enum Failure: Error { case silent, gone }
-    private typealias Cache = TTLCache<String, Int, Failure>
+    private typealias Cache = TTLCache<String, Int>
 
     /// Fake metadata that either responds immediately or hangs until the deadline.
     private final class Metadata: Sendable {
@@ -48,7 +48,7 @@ struct MetadataOutageTests {
                 try await work(metadata, loop) {
                     try await cache.valueOrStale(
                         "k", in: environment, deadline: loop.now + .seconds(30),
-                        isUnavailable: { $0 == .silent }
+                        isUnavailable: { $0 as? Failure == .silent }
                     ) { (deadline) async throws(Failure) -> Int? in
                         try await metadata.answer(by: deadline)
                     }

@@ -24,11 +24,11 @@ struct BlockCacheTests {
         let seen = Mutex((fetches: 0, errors: 0))
         for number in 0..<50 {
             simulator.spawn("\(number)") {
-                do throws(AccessError) {
-                    _ = try await cache.block(key) { () async throws(AccessError) -> CachedBlock in
+                do {
+                    _ = try await cache.block(key) {
                         seen.withLock { $0.fetches += 1 }
                         do { try await simulator.loop.sleep(for: .seconds(10)) } catch {}
-                        throw .unreadable("no copy")
+                        throw AccessError.unreadable("no copy")
                     }
                 } catch { seen.withLock { $0.errors += 1 } }
             }
@@ -44,19 +44,19 @@ struct BlockCacheTests {
         let read = Mutex<[UInt8]>([])
         simulator.spawn("scenario") {
             let first = simulator.loop.spawn {
-                do throws(AccessError) {
-                    _ = try await cache.block(key) { () async throws(AccessError) -> CachedBlock in
+                do {
+                    _ = try await cache.block(key) {
                         do { try await simulator.loop.sleep(for: .seconds(10)) } catch {}
-                        throw .unavailable("given up")
+                        throw AccessError.unavailable("given up")
                     }
                     Issue.record("a fetch that failed gave a block")
-                } catch { #expect(error == .unavailable("given up")) }
+                } catch { #expect(error as? AccessError == .unavailable("given up")) }
             }
             do { try await simulator.loop.sleep(for: .seconds(1)) } catch {}
             simulator.spawn("second") {
-                do throws(AccessError) {
+                do {
                     let block = try await cache.block(key) {
-                        () async throws(AccessError) in CachedBlock([7], sealed: nil, from: nil)
+                        CachedBlock([7], sealed: nil, from: nil)
                     }
                     read.withLock { $0 = block.plain }
                 } catch { Issue.record(error) }

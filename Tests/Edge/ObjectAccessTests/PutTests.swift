@@ -147,7 +147,7 @@ struct PutTests {
     func `a source that fails in the middle leaves nothing committed`(length: Int) throws {
         let world = try AccessWorld()
         world.run {
-            await #expect(throws: AccessError.source(.truncated)) {
+            await #expect(throws: BodyError.truncated) {
                 _ = try await world.put(
                     "k", FaultySource(someBytes(length), error: .truncated))
             }
@@ -165,7 +165,7 @@ struct PutTests {
                 await #expect(throws: AccessError.self) {
                     _ = try await world.put("k", someBytes(Self.chunk * (1 + round % 5)))
                 }
-                await #expect(throws: AccessError.source(.tooSlow)) {
+                await #expect(throws: BodyError.tooSlow) {
                     _ = try await world.put(
                         "k", FaultySource(someBytes(Self.chunk), error: .tooSlow))
                 }

@@ -7,7 +7,7 @@ import Testing
 /// Concurrent loads of one key, with different deadlines or across an invalidation.
 struct TTLCacheLoadTests {
     private enum Failure: Error, Equatable { case silent }
-    private typealias Cache = TTLCache<String, Int, Failure>
+    private typealias Cache = TTLCache<String, Int>
 
     private struct World: Sendable {
         let cache: Cache
@@ -17,7 +17,7 @@ struct TTLCacheLoadTests {
         /// Looks up the key. The load takes `delay`, and fails if that exceeds `timeout`.
         func ask(
             for timeout: Duration, _ value: Int = 7, after delay: Duration
-        ) async throws(Failure) -> Int? {
+        ) async throws -> Int? {
             let deadline = self.loop.now + timeout
             return try await self.cache.value(
                 "k", in: self.environment, deadline: deadline

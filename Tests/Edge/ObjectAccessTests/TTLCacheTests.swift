@@ -42,7 +42,7 @@ struct TTLCacheTests {
         let node = simulator.makeNode("edge", host: "10.0.0.1")
         let environment = node.environment
         let oracle = Oracle(value, environment.loops[0])
-        let cache = TTLCache<String, Int, Failure>(
+        let cache = TTLCache<String, Int>(
             lifetime: .seconds(1), maxEntries: maxEntries, maxNegativeEntries: maxNegativeEntries)
         simulator.spawn("work", on: environment.simulatedLoops[0]) {
             do {

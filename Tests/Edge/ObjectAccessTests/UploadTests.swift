@@ -8,8 +8,6 @@ import SimulatedRuntime
 import Testing
 
 @Suite struct UploadTests {
-    private enum NoRefusal: Error { case refused }
-
     private struct Session: Sendable {
         let world: AccessWorld
         let id: UploadID
@@ -38,17 +36,16 @@ import Testing
             _ numbers: [Int]? = nil, before: @Sendable () throws -> Void = {}
         ) async throws -> CompletedObject {
             let tag = try #require(ObjectETag("whole"))
-            let outcome = try await self.world.access.completeUpload(
+            return try await self.world.access.completeUpload(
                 self.id, of: self.key, in: try self.bucket, on: self.world.loop,
                 deadline: self.deadline
-            ) { (contents: UploadContents) -> Result<UploadCompletion, NoRefusal> in
-                do { try before() } catch { return .failure(.refused) }
+            ) { contents in
+                try before()
                 let chosen =
                     numbers.map { $0.compactMap { PartNumber($0) } }
                     ?? contents.parts.map(\.number)
-                return .success(UploadCompletion(parts: chosen, etag: tag))
+                return UploadCompletion(parts: chosen, etag: tag)
             }
-            return try outcome.get()
         }
     }
 

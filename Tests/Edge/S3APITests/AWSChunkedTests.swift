@@ -68,10 +68,10 @@ import Testing
         return form
     }
 
-    private struct Reading: Equatable {
+    private struct Reading {
         var bytes: [UInt8] = []
         var refusal: String?
-        var error: BodyError?
+        var error: (any Error)?
         var checksums: [ObjectChecksum] = []
     }
 
@@ -81,7 +81,7 @@ import Testing
     ) async throws -> Reading {
         let body = S3RequestBody(BytesSource(wire), form, chain: try Self.chain())
         var mappingRefusals = Reading()
-        do throws(BodyError) {
+        do {
             while true {
                 let bytes = try await body.next(upTo: step)
                 if bytes.isEmpty { break }
@@ -90,7 +90,7 @@ import Testing
             mappingRefusals.checksums = body.verifiedChecksums
         } catch {
             mappingRefusals.error = error
-            mappingRefusals.refusal = body.refusal?.code
+            mappingRefusals.refusal = S3Refusal(of: error).code
         }
         return mappingRefusals
     }

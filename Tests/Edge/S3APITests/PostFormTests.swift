@@ -41,7 +41,7 @@ import Testing
             self.size = size
         }
 
-        func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+        func next(upTo limit: Int) async throws -> [UInt8] {
             let piece = Array(self.rest.prefix(min(limit, self.size)))
             self.rest = self.rest.dropFirst(piece.count)
             return piece
@@ -56,14 +56,9 @@ import Testing
         file.allowed = allowed
         var bytes: [UInt8] = []
         while true {
-            do throws(BodyError) {
-                let next = try await file.next(upTo: 77)
-                if next.isEmpty { return (form, bytes) }
-                bytes += next
-            } catch {
-                if let refusal = file.refusal { throw refusal }
-                throw error
-            }
+            let next = try await file.next(upTo: 77)
+            if next.isEmpty { return (form, bytes) }
+            bytes += next
         }
     }
 

@@ -12,26 +12,26 @@ import Testing
 @Suite struct S3RefusalTests {
     @Test func `every access error has its status and code`() throws {
         let bucket = try #require(BucketName("photos"))
-        let table: [(AccessError, Int, String)] = [
-            (.noSuchBucket(bucket), 404, "NoSuchBucket"),
-            (.noSuchKey, 404, "NoSuchKey"),
-            (.bucketNotEmpty, 409, "BucketNotEmpty"),
-            (.bucketTaken, 409, "BucketAlreadyExists"),
-            (.preconditionFailed, 412, "PreconditionFailed"),
-            (.bodyMismatch(.sha256), 400, "XAmzContentSHA256Mismatch"),
-            (.bodyMismatch(.md5), 400, "BadDigest"),
-            (.bodyMismatch(.crc32), 400, "BadDigest"),
-            (.bodyMismatch(.crc32c), 400, "BadDigest"),
-            (.bodyIncomplete, 400, "IncompleteBody"),
-            (.bodyTooLarge(limitBytes: 1), 400, "EntityTooLarge"),
-            (.source(.truncated), 400, "IncompleteBody"),
-            (.source(.malformed("x")), 400, "InvalidRequest"),
-            (.source(.tooSlow), 400, "RequestTimeout"),
-            (.source(.connection("x")), 400, "RequestTimeout"),
-            (.unavailable("x"), 503, "ServiceUnavailable"),
-            (.unreadable("x"), 503, "ServiceUnavailable"),
-            (.outcomeUnknown("x"), 500, "InternalError"),
-            (.broken("x"), 500, "InternalError"),
+        let table: [(any Error, Int, String)] = [
+            (AccessError.noSuchBucket(bucket), 404, "NoSuchBucket"),
+            (AccessError.noSuchKey, 404, "NoSuchKey"),
+            (AccessError.bucketNotEmpty, 409, "BucketNotEmpty"),
+            (AccessError.bucketTaken, 409, "BucketAlreadyExists"),
+            (AccessError.preconditionFailed, 412, "PreconditionFailed"),
+            (AccessError.bodyMismatch(.sha256), 400, "XAmzContentSHA256Mismatch"),
+            (AccessError.bodyMismatch(.md5), 400, "BadDigest"),
+            (AccessError.bodyMismatch(.crc32), 400, "BadDigest"),
+            (AccessError.bodyMismatch(.crc32c), 400, "BadDigest"),
+            (AccessError.bodyIncomplete, 400, "IncompleteBody"),
+            (AccessError.bodyTooLarge(limitBytes: 1), 400, "EntityTooLarge"),
+            (BodyError.truncated, 400, "IncompleteBody"),
+            (BodyError.malformed("x"), 400, "InvalidRequest"),
+            (BodyError.tooSlow, 400, "RequestTimeout"),
+            (BodyError.connection("x"), 400, "RequestTimeout"),
+            (AccessError.unavailable("x"), 503, "ServiceUnavailable"),
+            (AccessError.unreadable("x"), 503, "ServiceUnavailable"),
+            (AccessError.outcomeUnknown("x"), 500, "InternalError"),
+            (AccessError.broken("x"), 500, "InternalError"),
         ]
         for (error, status, code) in table {
             let refusal = S3Refusal(of: error)

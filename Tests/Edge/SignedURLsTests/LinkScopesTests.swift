@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Gateway
 import IORuntime
 import ObjectAccess
@@ -25,17 +26,15 @@ struct LinkScopesTests {
             self.loop = loop
         }
 
-        func currentBucket(
-            _ name: BucketName, deadline: Instant
-        ) async throws(AccessError) -> Bucket {
+        func currentBucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
             try await self.answer(by: deadline)
-            guard let bucket = self.state.withLock(\.bucket) else { throw .noSuchBucket(name) }
+            guard let bucket = self.state.withLock(\.bucket) else {
+                throw AccessError.noSuchBucket(name)
+            }
             return bucket
         }
 
-        func revokedLinks(
-            of bucket: BucketName, deadline: Instant
-        ) async throws(AccessError) -> RevokedLinks? {
+        func revokedLinks(of bucket: BucketName, deadline: Instant) async throws -> RevokedLinks? {
             try await self.answer(by: deadline)
             return self.state.withLock { state in
                 state.listsAsked += 1
@@ -47,10 +46,10 @@ struct LinkScopesTests {
 
         func user(_ owner: OwnerID, deadline: Instant) -> User? { nil }
 
-        private func answer(by deadline: Instant) async throws(AccessError) {
+        private func answer(by deadline: Instant) async throws {
             guard self.state.withLock(\.isSilent) else { return }
             do { try await self.loop.sleep(for: deadline - self.loop.now) } catch {}
-            throw .unavailable("no answer before the deadline")
+            throw ClusterError.unavailable("no answer before the deadline")
         }
 
         /// Revokes links as a command with this version would.
@@ -124,12 +123,14 @@ struct LinkScopesTests {
             metadata.state.withLock { $0.isSilent = true }
             var lastAnswer = heard
             while loop.now - heard < .seconds(10) {
-                do throws(AccessError) {
+                do {
                     let began = loop.now
                     _ = try await scopes.scope(of: Self.name, deadline: began + .seconds(30))
                     #expect(loop.now - began <= MetadataOutage.timeout)
                     lastAnswer = loop.now
-                } catch { #expect(error == .unavailable("no answer before the deadline")) }
+                } catch {
+                    #expect(error as? ClusterError == .unavailable("no answer before the deadline"))
+                }
                 try await loop.sleep(for: .milliseconds(100))
             }
             #expect(lastAnswer > heard)

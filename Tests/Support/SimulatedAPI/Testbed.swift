@@ -109,14 +109,12 @@ package struct Testbed: Sendable {
         quotaBytes: UInt64? = nil
     ) async throws -> GroupID {
         let (key, group) = try await self.retry {
-            await $0.withAccess(on: self[0]) { access, _, deadline throws(AccessError) in
+            await $0.withAccess(on: self[0]) { access, _, deadline in
                 let cluster = access.metadata.cluster
-                return try await access.metadata.mappingErrors { () throws(ClusterError) in
-                    (
-                        try await cluster.generateBucketKey(for: user.drive, deadline: deadline),
-                        try await cluster.owner(of: user.slot, deadline: deadline)
-                    )
-                }
+                return (
+                    try await cluster.generateBucketKey(for: user.drive, deadline: deadline),
+                    try await cluster.owner(of: user.slot, deadline: deadline)
+                )
             }
         }
         let create = CreateUser(

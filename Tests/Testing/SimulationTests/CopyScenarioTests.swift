@@ -90,10 +90,10 @@ private struct CopyFixture: Sendable {
             Value
     ) async throws -> Value {
         try await self.testbed.retry {
-            await $0.withAccess(on: self.testbed[1]) { access, loop, deadline throws(AccessError) in
+            await $0.withAccess(on: self.testbed[1]) { access, loop, deadline in
                 do {
                     return try await work(DriveAccess(access), loop, deadline)
-                } catch { throw .unavailable("\(error)") }
+                } catch { throw AccessError.unavailable("\(error)") }
             }
         }
     }

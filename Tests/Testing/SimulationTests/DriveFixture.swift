@@ -71,12 +71,12 @@ final class DriveFixture {
             let path = ItemPath(from: try #require(node?.folder), [try #require(node?.name)])
             let found: ItemNumber = try await self.testbed.retry {
                 guard let machine = self.testbed.cluster.running.last else { return nil }
-                return await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+                return await $0.withAccess(on: machine) { access, _, deadline in
                     do {
                         return try await DriveAccess(access).find(
                             path, in: user.drive, for: user, deadline: deadline
                         ).item.number
-                    } catch { throw .unavailable("\(error)") }
+                    } catch { throw AccessError.unavailable("\(error)") }
                 }
             }
             self.model.renumber(number, as: found)
@@ -88,8 +88,7 @@ final class DriveFixture {
         _ operation: DriveModel.Operation, through machine: SimulatedNode
     ) async -> SimulatedClient.Reply<DriveRefusal?> {
         let user = self.user
-        return await self.testbed.client.withAccess(on: machine) {
-            access, loop, deadline throws(AccessError) in
+        return await self.testbed.client.withAccess(on: machine) { access, loop, deadline in
             let drives = DriveAccess(access)
             do {
                 switch operation {
@@ -123,7 +122,7 @@ final class DriveFixture {
                 return nil
             } catch {
                 if let refusal = error as? DriveRefusal { return refusal }
-                throw error as? AccessError ?? .broken("\(error)")
+                throw error
             }
         }
     }
@@ -144,12 +143,12 @@ final class DriveFixture {
         let wanted = plan
         var machine = try self.machine(&random)
         let upload = try await self.testbed.retry {
-            await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+            await $0.withAccess(on: machine) { access, _, deadline in
                 do {
                     return try await FileUploads(DriveAccess(access)).open(
                         wanted, to: path, in: user.drive, by: Subject(user),
                         createsParents: false, deadline: deadline)
-                } catch { throw .unavailable("\(error)") }
+                } catch { throw AccessError.unavailable("\(error)") }
             }
         }
         let name = UploadName(bucket: user.drive, id: upload.id)
@@ -161,7 +160,7 @@ final class DriveFixture {
             while true {
                 machine = try self.machine(&random)
                 let result = await self.testbed.client.withAccess(on: machine) {
-                    access, loop, deadline throws(AccessError) in
+                    access, loop, deadline in
                     do {
                         let uploads = FileUploads(DriveAccess(access))
                         let upload = try await uploads.upload(
@@ -173,7 +172,7 @@ final class DriveFixture {
                     } catch {
                         // The last chunk completed the upload, but its reply was lost.
                         if error as? DriveRefusal == .noSuchUpload { return true }
-                        throw .unavailable("\(error)")
+                        throw AccessError.unavailable("\(error)")
                     }
                 }
                 if case .success? = result { break }
@@ -210,12 +209,14 @@ final class DriveFixture {
         let user = self.user
         let machine = try #require(self.testbed.cluster.running.first)
         try await self.testbed.retry {
-            await $0.withAccess(on: machine) { access, loop, _ throws(AccessError) in
+            await $0.withAccess(on: machine) { access, loop, _ in
                 let upload = TarUpload(
                     into: ItemPath([]), of: user.drive, by: Subject(user), DriveAccess(access),
                     on: loop)
                 let (report, _) = await upload.run(BytesSource(files + TarWriter.end))
-                guard report.files == stored ?? sizes.count else { throw .unavailable("\(report)") }
+                guard report.files == stored ?? sizes.count else {
+                    throw AccessError.unavailable("\(report)")
+                }
             }
         }
     }
@@ -238,13 +239,13 @@ final class DriveFixture {
         let (user, guest) = (self.user, self.guest)
         // The command is idempotent, so retry it until it succeeds.
         try await self.testbed.retry {
-            await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+            await $0.withAccess(on: machine) { access, _, deadline in
                 do {
                     _ = try await DriveAccess(access).change(
                         SetGrant(
                             role, to: guest, on: ItemPath(from: item), in: user.drive, by: user),
                         deadline: deadline)
-                } catch { throw .unavailable("\(error)") }
+                } catch { throw AccessError.unavailable("\(error)") }
             }
         }
         if role == nil { self.shared.remove(item) } else { self.shared.insert(item) }
@@ -257,14 +258,14 @@ final class DriveFixture {
             let item = try #require(
                 self.model.numbers.filter(self.model.isPresent).randomElement(using: &random))
             let isFound = try await self.testbed.retry {
-                await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+                await $0.withAccess(on: machine) { access, _, deadline in
                     do {
                         _ = try await DriveAccess(access).find(
                             ItemPath(from: item), in: user.drive, for: guest, deadline: deadline)
                         return true
                     } catch {
                         guard error as? DriveRefusal == .noSuchItem else {
-                            throw .unavailable("\(error)")
+                            throw AccessError.unavailable("\(error)")
                         }
                         return false
                     }
@@ -307,7 +308,7 @@ final class DriveFixture {
         let user = self.user
         let machine = try #require(self.testbed.cluster.running.last)
         return try await self.testbed.retry {
-            await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+            await $0.withAccess(on: machine) { access, _, deadline in
                 let drives = DriveAccess(access)
                 do {
                     var sizes: [String: UInt64] = [:]
@@ -329,7 +330,7 @@ final class DriveFixture {
                         try await drives.query(
                             DriveQuery(user.drive, for: user), deadline: deadline),
                         sizes)
-                } catch { throw .unavailable("\(error)") }
+                } catch { throw AccessError.unavailable("\(error)") }
             }
         }
     }
@@ -348,13 +349,13 @@ final class DriveFixture {
         let user = self.user
         let machine = try #require(self.testbed.cluster.running.first)
         return try await self.testbed.retry {
-            await $0.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
+            await $0.withAccess(on: machine) { access, loop, deadline in
                 do {
                     let found = try await DriveAccess(access).find(
                         path, in: user.drive, for: user, withBytes: true, deadline: deadline)
                     guard let object = found.object else { throw DriveRefusal.wrongKind }
                     return try await Self.body(of: object, access, user, loop, deadline)
-                } catch { throw .unavailable("\(error)") }
+                } catch { throw AccessError.unavailable("\(error)") }
             }
         }
     }

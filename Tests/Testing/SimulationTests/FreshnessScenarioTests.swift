@@ -130,12 +130,12 @@ struct FreshnessScenarioTests {
         let environment = machine.environment
         let result = await testbed.cluster.run(on: machine, timeout: .seconds(30)) {
             () -> Result<ObjectHead, AccessError> in
-            do throws(AccessError) {
+            do {
                 return .success(
                     try await node.access.head(
                         key, in: bucket, age: .bounded,
                         deadline: environment.now + .milliseconds(300)))
-            } catch { return .failure(error) }
+            } catch { return .failure(AccessError(of: error)) }
         }
         guard case .success(let head) = result else { return nil }
         return head.size

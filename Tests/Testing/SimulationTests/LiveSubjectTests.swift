@@ -24,19 +24,19 @@ struct LiveSubjectTests {
             subject.teams = [Membership(.editor, in: crew)]
             let began = subject
             let live = try await testbed.retry {
-                await $0.withAccess(on: testbed[1]) { access, _, _ throws(AccessError) in
+                await $0.withAccess(on: testbed[1]) { access, _, _ in
                     LiveSubject(began, DriveAccess(access))
                 }
             }
             /// Returns the user's teams as the job sees them, or `nil` if the job must stop.
             func teams() async throws -> [Membership]? {
                 try await testbed.retry {
-                    await $0.withAccess(on: testbed[1]) { _, _, deadline throws(AccessError) in
+                    await $0.withAccess(on: testbed[1]) { _, _, deadline in
                         do {
                             return try await live.current(deadline: deadline).teams
                         } catch {
                             guard error as? DriveRefusal == .forbidden else {
-                                throw .unavailable("\(error)")
+                                throw AccessError.unavailable("\(error)")
                             }
                             return nil
                         }

@@ -105,7 +105,7 @@ struct ReadScenarioTests {
             let loop = testbed[0].environment.simulatedLoops[0]
             let heldBytes = await testbed.cluster.run(on: testbed[0], timeout: .seconds(120)) {
                 () -> Result<Int, AccessError> in
-                do throws(AccessError) {
+                do {
                     var stalled: [ObjectReader] = []
                     for _ in 0..<1000 {
                         let reader = try await access.read(
@@ -122,7 +122,7 @@ struct ReadScenarioTests {
                     #expect(isSame)
                     #expect(stalled.count == 1000)
                     return .success(heldBytes)
-                } catch { return .failure(error) }
+                } catch { return .failure(AccessError(of: error)) }
             }
             #expect(try #require(heldBytes).get() <= 96 << 20)
             #expect(access.blocks.budget.heldBytes == 0)

@@ -117,7 +117,7 @@ final class StallingSource: BodySource {
         self.loop = loop
     }
 
-    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    func next(upTo limit: Int) async throws -> [UInt8] {
         if self.given == self.first.count {
             do { try await self.loop.sleep(for: self.pause) } catch { return [] }
         }

@@ -106,15 +106,12 @@ extension Testbed {
     fileprivate func setNewSetting(through machine: SimulatedNode) async throws -> Bool {
         let bucket = self.client.bucket
         return try await self.retry {
-            await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
-                do throws(AccessError) {
+            await $0.withAccess(on: machine) { access, _, deadline in
+                do {
                     try await access.buckets.setSetting(
                         .publicAccessBlock, of: bucket, to: [0, 0, 0, 0], deadline: deadline)
                     return true
-                } catch {
-                    guard case .upgradeRequired = error else { throw error }
-                    return false
-                }
+                } catch AccessError.upgradeRequired { return false }
             }
         }
     }

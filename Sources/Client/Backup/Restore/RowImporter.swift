@@ -169,12 +169,14 @@ extension RestoreRun {
         let put = PutChunkRequest(name: key.name, slot: key.slot, frames: chunk.frames)
         var reason = ""
         for _ in 0..<Self.writeAttempts {
-            do throws(AccessError) {
+            do {
                 return try await self.chunks.store(
                     put, [chunk.bytes], on: self.cluster.loop, deadline: self.deadline
                 ).holders
             } catch {
-                if case .diskFull(let reason) = error { throw .cluster(.diskFull(reason)) }
+                if case AccessError.diskFull(let reason) = error {
+                    throw .cluster(.diskFull(reason))
+                }
                 reason = "\(error)"
             }
             do { try await self.cluster.loop.sleep(for: Self.writePause) } catch { break }

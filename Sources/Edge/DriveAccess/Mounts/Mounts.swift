@@ -50,7 +50,7 @@ package final class Mounts: Sendable {
     private static let maxAttempts = 10
 
     private let drives: DriveAccess
-    private let known: TTLCache<UserName, MountList, any Error>
+    private let known: TTLCache<UserName, MountList>
 
     package init(_ drives: DriveAccess) {
         self.drives = drives

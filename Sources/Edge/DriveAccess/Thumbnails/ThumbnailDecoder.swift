@@ -55,7 +55,7 @@ final class ThumbnailDecoder: Sendable {
     /// Reads a file and decodes it.
     ///
     /// - Throws: The reader's errors, or `.unavailable` if the process fails or times out.
-    func decode(_ reader: ObjectReader) async throws(AccessError) -> Result {
+    func decode(_ reader: ObjectReader) async throws -> Result {
         reader.mayStore = false
         let (size, end) = (reader.head.size, Self.videoEndBytes)
         var bytes = try await Self.read(0..<16, from: reader)
@@ -73,7 +73,7 @@ final class ThumbnailDecoder: Sendable {
         switch await self.environment.isolate(work, by: self.environment.now + Self.timeout) {
         case .done(let records): return Self.parse(records)
         case .invalidInput: return .decoded([], taken: nil)
-        case .unavailable: throw .unavailable("can't generate a thumbnail right now")
+        case .unavailable: throw AccessError.unavailable("can't generate a thumbnail right now")
         case .unsupported:
             self.logger.info(
                 "no thumbnails for this format; libvips42, ffmpeg or Landlock is missing",
@@ -86,7 +86,7 @@ final class ThumbnailDecoder: Sendable {
 
     private static func read(
         _ range: Range<UInt64>, from reader: ObjectReader
-    ) async throws(AccessError) -> [UInt8] {
+    ) async throws -> [UInt8] {
         reader.restrict(to: range)
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Int(reader.remainingBytes))

@@ -68,10 +68,10 @@ extension DriveAccess {
 
     private func write(
         _ images: [[UInt8]], in drive: BucketName, on loop: any EventLoop
-    ) async throws(AccessError) -> NewThumbnail? {
+    ) async throws -> NewThumbnail? {
         guard let largest = images.last else { return nil }
         guard let etag = ObjectETag(Hex.encode(SHA256.hash(largest).prefix(16))) else {
-            throw .broken("a thumbnail's hash is not a valid ETag")
+            throw AccessError.broken("a thumbnail's hash is not a valid ETag")
         }
         let deadline = self.objects.callDeadline
         let bucket = try await self.objects.buckets.open(drive, deadline: deadline)

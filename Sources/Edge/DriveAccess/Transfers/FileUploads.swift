@@ -68,12 +68,9 @@ package struct FileUploads: Sendable {
     }
 
     private func owner(of drive: BucketName, deadline: Instant) async throws -> OwnerID {
-        do throws(AccessError) {
+        do {
             return try await self.drives.objects.buckets.owner(of: drive, deadline: deadline)
-        } catch {
-            if case .noSuchBucket = error { throw DriveRefusal.noSuchDrive }
-            throw error
-        }
+        } catch AccessError.noSuchBucket { throw DriveRefusal.noSuchDrive }
     }
 
     /// Stores a chunk. The last missing chunk completes the upload.
@@ -98,13 +95,13 @@ package struct FileUploads: Sendable {
         stated.sizeBytes = size
         let stored: StoredPart
         var received: [UInt8]?
-        do throws(AccessError) {
+        do {
             stored = try await self.drives.objects.putPart(
                 chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, stated: stated,
                 on: loop, deadline: deadline
             ) { received = $0 }
         } catch {
-            guard case .noSuchUpload = error else { throw error }
+            guard case AccessError.noSuchUpload = error else { throw error }
             // Another request may have completed the upload, before or after this body was read.
             let deadline = max(deadline, self.drives.objects.callDeadline)
             let now = try await self.upload(name, of: subject, deadline: deadline)
@@ -155,14 +152,12 @@ package struct FileUploads: Sendable {
     ) async throws -> [UInt8] {
         var digest = SHA256Digest()
         var receivedBytes: UInt64 = 0
-        do throws(BodyError) {
-            while receivedBytes <= maxBytes {
-                let bytes = try await source.next(upTo: 256 << 10)
-                if bytes.isEmpty { break }
-                digest.update(bytes)
-                receivedBytes += UInt64(bytes.count)
-            }
-        } catch { throw AccessError.source(error) }
+        while receivedBytes <= maxBytes {
+            let bytes = try await source.next(upTo: 256 << 10)
+            if bytes.isEmpty { break }
+            digest.update(bytes)
+            receivedBytes += UInt64(bytes.count)
+        }
         return digest.finish()
     }
 

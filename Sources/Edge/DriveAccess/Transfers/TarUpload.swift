@@ -301,7 +301,7 @@ private final class BlockBody {
     init(_ source: any BodySource) { self.source = source }
 
     /// Returns between 1 and `limit` bytes, or none at the end.
-    func next(upTo limit: Int) async throws(BodyError) -> ArraySlice<UInt8> {
+    func next(upTo limit: Int) async throws -> ArraySlice<UInt8> {
         if self.start == self.buffer.count {
             self.buffer = try await self.source.next(upTo: Self.pieceBytes)
             self.start = 0
@@ -329,8 +329,8 @@ private final class BlockBody {
         var count = 0
         while count < Self.maxPaddingBytes {
             let part: ArraySlice<UInt8>
-            do throws(BodyError) { part = try await self.next(upTo: Self.pieceBytes) } catch {
-                throw .body(error)
+            do { part = try await self.next(upTo: Self.pieceBytes) } catch {
+                throw .body(error as? BodyError ?? .malformed("\(error)"))
             }
             if part.isEmpty { return }
             guard part.allSatisfy({ $0 == 0 }) else { break }
@@ -341,8 +341,8 @@ private final class BlockBody {
 
     private func some(upTo limit: Int) async throws(TarUpload.ArchiveError) -> ArraySlice<UInt8> {
         let part: ArraySlice<UInt8>
-        do throws(BodyError) { part = try await self.next(upTo: limit) } catch {
-            throw .body(error)
+        do { part = try await self.next(upTo: limit) } catch {
+            throw .body(error as? BodyError ?? .malformed("\(error)"))
         }
         guard !part.isEmpty else { throw .malformed("unexpected end of archive") }
         return part
@@ -360,14 +360,14 @@ private final class BodyPart: BodySource {
         self.leftBytes = sizeBytes
     }
 
-    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    func next(upTo limit: Int) async throws -> [UInt8] {
         guard self.leftBytes > 0 else { return [] }
-        do throws(BodyError) {
+        do {
             let part = try await self.body.next(upTo: min(limit, Int(clamping: self.leftBytes)))
             self.leftBytes -= UInt64(part.count)
             return Array(part)
         } catch {
-            self.error = error
+            self.error = error as? BodyError ?? .malformed("\(error)")
             throw error
         }
     }

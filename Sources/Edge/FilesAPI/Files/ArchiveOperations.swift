@@ -72,7 +72,7 @@ enum ArchiveOperations {
         if error == .body(.revoked) { throw BodyError.revoked }
         if let error, report.files == 0, report.folders == 0 {
             switch error {
-            case .body(let error): throw body.refusal ?? error
+            case .body(let error): throw error
             case .malformed(let reason):
                 throw Refusal.invalid("body", "The archive can't be read: \(reason)")
             }

@@ -61,13 +61,8 @@ enum ContentOperations {
             }
             upload.details.modifiedNanoseconds = nanoseconds
         }
-        let body = ExchangeBody(request.exchange)
-        let stored: LocatedItem
-        do {
-            stored = try await request.store(body, upload)
-        } catch {
-            if let refusal = body.refusal { throw refusal }
-            throw await request.refusal(error, as: .editor, on: [file])
+        let stored = try await request.perform(as: .editor, on: file) {
+            try await request.store(ExchangeBody(request.exchange), upload)
         }
         let isNew = stored.item.created == stored.item.updated
         await FileOperations.respond(isNew ? .created : .ok, stored, in: file.drive, request)

@@ -21,7 +21,6 @@ final class PatchedBody: BodySource {
     private var leftBytes: UInt64 = 0
     private var isCopying = false
     private var hasEnded = false
-    private var invalid: FormatError?
 
     init(_ patch: any BodySource, of exchange: APIExchange, base: ObjectReader, outputBytes: UInt64)
     {
@@ -32,15 +31,7 @@ final class PatchedBody: BodySource {
         self.parser = Patch.Parser(baseBytes: base.head.size, outputBytes: outputBytes)
     }
 
-    /// Why the body failed, if the cause is the patch's content or the base.
-    var refusal: Refusal? {
-        self.invalid.map {
-            Refusal(.badRequest, code: "invalid-patch", "The patch is invalid: \($0)")
-        }
-            ?? self.base.error.map { Refusal(of: $0) }
-    }
-
-    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    func next(upTo limit: Int) async throws -> [UInt8] {
         if self.leftBytes == 0, !self.hasEnded { try await self.startCommand() }
         guard !self.hasEnded else { return [] }
         let wanted = Int(min(UInt64(limit), self.leftBytes))
@@ -55,12 +46,12 @@ final class PatchedBody: BodySource {
             bytes = Array(self.input.prefix(wanted))
             self.input = self.input.dropFirst(wanted)
         }
-        guard !bytes.isEmpty else { throw self.fail(.truncated(offset: 0)) }
+        guard !bytes.isEmpty else { throw Self.invalid(.truncated(offset: 0)) }
         self.leftBytes -= UInt64(bytes.count)
         return bytes
     }
 
-    private func startCommand() async throws(BodyError) {
+    private func startCommand() async throws {
         // One byte more than a command shows whether anything follows the patch's end.
         while self.input.count <= Patch.Parser.maxCommandBytes {
             let more = try await self.patch.next(upTo: Self.readAheadBytes)
@@ -78,12 +69,11 @@ final class PatchedBody: BodySource {
                 try reader.finish()
                 self.hasEnded = true
             }
-        } catch { throw self.fail(error) }
+        } catch { throw Self.invalid(error) }
         self.input = self.input.dropFirst(reader.offset)
     }
 
-    private func fail(_ error: FormatError) -> BodyError {
-        self.invalid = error
-        return .malformed("the patch is invalid")
+    private static func invalid(_ error: FormatError) -> Refusal {
+        Refusal(.badRequest, code: "invalid-patch", "The patch is invalid: \(error)")
     }
 }

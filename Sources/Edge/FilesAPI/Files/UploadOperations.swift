@@ -175,14 +175,9 @@ enum UploadOperations {
             let base = try await self.base(of: upload, name, request)
             patched = PatchedBody(body, of: request.exchange, base: base, outputBytes: size)
         }
-        let stored: (etag: ObjectETag, file: LocatedItem?)?
-        do {
-            stored = try await FileUploads(request.drives).store(
-                number, of: upload, name, patched ?? body, stated: stated, by: subject,
-                on: request.exchange.loop, deadline: request.deadline)
-        } catch {
-            throw body.refusal ?? patched?.refusal ?? error
-        }
+        let stored = try await FileUploads(request.drives).store(
+            number, of: upload, name, patched ?? body, stated: stated, by: subject,
+            on: request.exchange.loop, deadline: request.deadline)
         guard let stored else {
             throw Refusal(
                 .conflict, code: "upload-completed",

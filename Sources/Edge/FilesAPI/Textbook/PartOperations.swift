@@ -61,12 +61,9 @@ enum PartOperations {
         let name = UploadName(bucket: drive, id: UploadID(rawValue: id))
         let stated = try PutOptions(request.exchange.head).stated
         let body = ExchangeBody(request.exchange)
-        let etag: ObjectETag
-        do {
-            etag = try await FileUploads(request.drives).store(
-                number, of: name, label: label, body, stated: stated, by: request.subject,
-                on: request.exchange.loop, deadline: request.deadline)
-        } catch { throw body.refusal ?? error }
+        let etag = try await FileUploads(request.drives).store(
+            number, of: name, label: label, body, stated: stated, by: request.subject,
+            on: request.exchange.loop, deadline: request.deadline)
         await request.respond(.ok) { $0.add(etag: etag) }
     }
 

@@ -202,10 +202,7 @@ enum TextbookOperations {
         let body: any BodySource
         var names = [request.parameter("name")]
         if let form = FormFiles(request.exchange) {
-            let given: String?
-            do { given = try await form.nextFile() } catch {
-                throw form.refusal ?? error
-            }
+            let given = try await form.nextFile()
             guard let given else { throw Refusal.invalid("file", "The form has no file") }
             names += [form.fields["name"], given]
             body = form

@@ -218,7 +218,7 @@ extension LeaseTable {
         guard mustStart else { return }
         loop.spawn {
             defer { lease.transfers.withLock { $0.isValidating = false } }
-            do throws(AccessError) {
+            do {
                 try await lease.access.validate(slack: Self.pollTick)
             } catch {
                 lease.transfers.withLock { $0.isRevoked = true }

@@ -80,7 +80,7 @@ package final class LinkAuthenticator: Sendable {
     }
 
     /// Replaces stale keys, or throws.
-    package func revalidateKeys(deadline: Instant) async throws(ClusterError) {
+    package func revalidateKeys(deadline: Instant) async throws {
         try await self.keys.revalidate(deadline: deadline)
     }
 

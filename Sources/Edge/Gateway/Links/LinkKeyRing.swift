@@ -9,7 +9,7 @@ import Synchronization
 
 /// A source of the public keys that verify links.
 package protocol LinkKeySource: Sendable {
-    func linkKeys(deadline: Instant) async throws(ClusterError) -> [LinkKey]
+    func linkKeys(deadline: Instant) async throws -> [LinkKey]
 }
 
 extension ClusterClient: LinkKeySource {}
@@ -26,7 +26,7 @@ final class LinkKeyRing: Sendable {
 
     private let environment: any Environment
     private let source: any LinkKeySource
-    private let cache = TTLCache<Name, Keys, ClusterError>(
+    private let cache = TTLCache<Name, Keys>(
         lifetime: LinkKeyRing.lifetime, refreshAge: LinkKeyRing.refreshAge, maxEntries: 1,
         maxNegativeEntries: 0)
 
@@ -38,17 +38,15 @@ final class LinkKeyRing: Sendable {
     func keys(deadline: Instant) async throws -> Keys {
         let keys = try await self.cache.valueOrStale(
             .all, in: self.environment, deadline: deadline
-        ) {
-            (deadline) async throws(ClusterError) -> Keys? in
+        ) { deadline in
             Self.usable(try await self.source.linkKeys(deadline: deadline))
         }
         return keys ?? [:]
     }
 
     /// Replaces stale keys, or throws.
-    func revalidate(deadline: Instant) async throws(ClusterError) {
+    func revalidate(deadline: Instant) async throws {
         try await self.cache.revalidate(.all, in: self.environment, deadline: deadline) {
-            () async throws(ClusterError) in
             Self.usable(try await self.source.linkKeys(deadline: deadline))
         }
     }

@@ -16,7 +16,7 @@ final class RecentLinkKeys: Sendable {
 
     private let environment: any Environment
     private let source: any LinkKeySource
-    private let cache = TTLCache<Name, [LinkKey], ClusterError>(
+    private let cache = TTLCache<Name, [LinkKey]>(
         lifetime: RecentLinkKeys.lifetime, maxEntries: 1, maxNegativeEntries: 0)
 
     init(environment: any Environment, source: any LinkKeySource) {
@@ -26,9 +26,8 @@ final class RecentLinkKeys: Sendable {
 
     /// Returns the key, or `nil` if it doesn't exist or metadata is unavailable.
     func key(_ id: LinkKeyID, deadline: Instant) async -> Ed25519PublicKey? {
-        do throws(ClusterError) {
+        do {
             let keys = try await self.cache.value(.all, in: self.environment, deadline: deadline) {
-                () async throws(ClusterError) -> [LinkKey]? in
                 try await self.source.linkKeys(deadline: deadline)
             }
             let key = keys?.first { $0.id == id.description && $0.algorithm == .ed25519 }

@@ -30,7 +30,7 @@ final class PasswordSessions: Sendable {
     private static let maxEntries = 10_000
 
     /// Maps a hash of the credentials, salted per process, to a session token.
-    let known: TTLCache<[UInt8], String, any Error>
+    let known: TTLCache<[UInt8], String>
     private let salt: [UInt8]
     private let delays = Mutex(GuessThrottle<Source>())
 

@@ -16,7 +16,7 @@ package final class UserAuthenticator: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
     private let passwords: PasswordHashing
-    private let known: TTLCache<[UInt8], SignedInUser, any Error>
+    private let known: TTLCache<[UInt8], SignedInUser>
     let byPassword: PasswordSessions
     let failures: FailedSignIns
     package let directory: UserDirectory
@@ -143,7 +143,7 @@ package final class UserAuthenticator: Sendable {
         let last = session.lastUsed ?? session.created
         guard self.cluster.clock.time - last >= CatalogLimits.sessionUseInterval else { return }
         self.cluster.loop.spawn {
-            do throws(ClusterError) {
+            do {
                 _ = try await self.cluster.submit(
                     TouchUserSession(session.token, of: session.user),
                     deadline: self.environment.now + self.cluster.settings.callTimeout)

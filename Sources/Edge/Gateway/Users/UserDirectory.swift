@@ -55,10 +55,10 @@ package final class UserDirectory: Sendable {
 
     private let environment: any Environment
     private let cluster: ClusterClient
-    private let policies = TTLCache<Key, AccountPolicy, ClusterError>(
+    private let policies = TTLCache<Key, AccountPolicy>(
         lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 2,
         maxNegativeEntries: 0)
-    private let entries = TTLCache<Key, [Entry], ClusterError>(
+    private let entries = TTLCache<Key, [Entry]>(
         lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 2,
         maxNegativeEntries: 0)
 
@@ -70,7 +70,7 @@ package final class UserDirectory: Sendable {
     package func policy(deadline: Instant) async throws -> AccountPolicy {
         try await self.policies.valueOrStale(
             .all, in: self.environment, deadline: deadline
-        ) { [cluster] (deadline) async throws(ClusterError) -> AccountPolicy? in
+        ) { [cluster] deadline in
             try await cluster.accountPolicy(deadline: deadline)
         } ?? AccountPolicy()
     }
@@ -145,9 +145,8 @@ package final class UserDirectory: Sendable {
     /// unavailable, so that sharing by a whole name still works.
     private func allEntries(deadline: Instant) async -> [Entry] {
         let deadline = min(deadline, self.environment.now + Self.listingTimeout)
-        do throws(ClusterError) {
+        do {
             return try await self.entries.value(.all, in: self.environment, deadline: deadline) {
-                () async throws(ClusterError) -> [Entry]? in
                 let users = try await self.cluster.users(deadline: deadline).map(\.user)
                 let teams = try await self.cluster.teams(deadline: deadline)
                 let entries: [Entry] =

@@ -70,10 +70,7 @@ struct BulkUpload {
             }
             switch event {
             case .needsMore:
-                let bytes: [UInt8]
-                do { bytes = try await body.next(upTo: Self.pieceBytes) } catch {
-                    throw body.refusal ?? error
-                }
+                let bytes = try await body.next(upTo: Self.pieceBytes)
                 guard !bytes.isEmpty else {
                     throw DAVProblem.malformed("The request body is truncated")
                 }

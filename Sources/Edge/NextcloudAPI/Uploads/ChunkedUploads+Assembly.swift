@@ -34,19 +34,17 @@ extension ChunkedUploads {
         let source = ObjectBody(try await parts.read(from: self.request.drives.objects, on: loop))
         let body = SHA1Body(source, expected: sums.sha1)
         let place: LocatedItem
-        do {
-            if target.drive == folder.upload.bucket {
-                // No edge has seen the whole file, so its SHA-1 is verified by reading it back.
-                while sums.sha1 != nil, try await !body.next(upTo: Self.readBytes).isEmpty {}
-                place = try await self.uploads.complete(
-                    parts, as: file, checksums: body.verifiedChecksums, on: loop)
-            } else {
-                // Another drive has a different key, so it needs a copy.
-                place = try await FileMethods.store(body, file, self.request)
-                // If this fails, the chunks are collected like those of an abandoned upload.
-                try? await self.abort(folder)
-            }
-        } catch { throw body.problem ?? source.error ?? error }
+        if target.drive == folder.upload.bucket {
+            // No edge has seen the whole file, so its SHA-1 is verified by reading it back.
+            while sums.sha1 != nil, try await !body.next(upTo: Self.readBytes).isEmpty {}
+            place = try await self.uploads.complete(
+                parts, as: file, checksums: body.verifiedChecksums, on: loop)
+        } else {
+            // Another drive has a different key, so it needs a copy.
+            place = try await FileMethods.store(body, file, self.request)
+            // If this fails, the chunks are collected like those of an abandoned upload.
+            try? await self.abort(folder)
+        }
         await FileMethods.respond(place, in: target.drive, isNew: target.place == nil, self.request)
     }
 

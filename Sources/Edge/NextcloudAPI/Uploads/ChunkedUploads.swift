@@ -174,12 +174,10 @@ struct ChunkedUploads {
                 "Name each chunk by its number, offset or range. Chunks must have at least "
                     + "\(folder.plan.unit) bytes, and the file at most 10,000 times that")
         }
-        do {
-            return try await self.uploads.store(
-                number, of: folder.upload, label: folder.name, body, stated: stated,
-                by: self.request.subject,
-                on: self.request.exchange.loop, deadline: self.request.deadline)
-        } catch { throw body.problem ?? error }
+        return try await self.uploads.store(
+            number, of: folder.upload, label: folder.name, body, stated: stated,
+            by: self.request.subject,
+            on: self.request.exchange.loop, deadline: self.request.deadline)
     }
 
     func parts(of folder: Folder) async throws -> UploadParts {

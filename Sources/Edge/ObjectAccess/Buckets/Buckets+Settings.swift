@@ -11,7 +11,7 @@ extension Buckets {
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func setting(
         _ setting: BucketSetting, of bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> [UInt8]? {
+    ) async throws -> [UInt8]? {
         guard try await self.metadata.hasReached(setting.since, deadline: deadline) else {
             return nil
         }
@@ -19,7 +19,7 @@ extension Buckets {
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(let value): return value
         case .absent: return nil
-        case .noSuchBucket: throw .noSuchBucket(bucket)
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         }
     }
 
@@ -30,7 +30,7 @@ extension Buckets {
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist, or `.upgradeRequired`.
     package func setSetting(
         _ setting: BucketSetting, of bucket: BucketName, to value: [UInt8]?, deadline: Instant
-    ) async throws(AccessError) {
+    ) async throws {
         if value == nil, try await !self.metadata.hasReached(setting.since, deadline: deadline) {
             return
         }
@@ -38,7 +38,7 @@ extension Buckets {
         let set = SetBucketSetting(bucket: bucket, setting: setting, value: value)
         switch try await self.metadata.submit(set, deadline: deadline) {
         case .bucketSettingSet: return
-        case .noSuchBucket: throw .noSuchBucket(bucket)
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         }
     }
 
@@ -49,23 +49,23 @@ extension Buckets {
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func setVersioning(
         _ versioning: Versioning, of name: BucketName, deadline: Instant
-    ) async throws(AccessError) {
+    ) async throws {
         let set = SetVersioning(bucket: name, versioning: versioning)
         switch try await self.metadata.submit(set, deadline: deadline) {
         case .versioningSet: self.known.forget(name)
-        case .noSuchBucket: throw .noSuchBucket(name)
-        case .malformed: throw .broken("versioning can be suspended, but not disabled")
+        case .noSuchBucket: throw AccessError.noSuchBucket(name)
+        case .malformed: throw AccessError.broken("versioning can be suspended, but not disabled")
         }
     }
 
     /// Sets how long noncurrent versions are retained, or removes the limit if `lifetime` is `nil`.
     package func setVersionLifetime(
         _ lifetime: Duration?, of name: BucketName, deadline: Instant
-    ) async throws(AccessError) {
+    ) async throws {
         let set = SetVersionExpiry(bucket: name, lifetime: lifetime)
         switch try await self.metadata.submit(set, deadline: deadline) {
         case .versioningSet: self.known.forget(name)
-        case .noSuchBucket: throw .noSuchBucket(name)
+        case .noSuchBucket: throw AccessError.noSuchBucket(name)
         }
     }
 
@@ -75,13 +75,13 @@ extension Buckets {
     /// second on all others.
     package func setCrossOrigin(
         _ rules: [CrossOriginRule], of bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) {
+    ) async throws {
         let set = SetCrossOrigin(bucket: bucket, rules: rules)
         let result = try await self.metadata.submit(set, deadline: deadline)
         self.crossOrigin.forget(bucket)
         switch result {
         case .crossOriginSet: return
-        case .noSuchBucket: throw .noSuchBucket(bucket)
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         }
     }
 
@@ -89,14 +89,14 @@ extension Buckets {
     /// unavailable. A missing bucket has no rules and causes no error, because preflight requests
     /// are unauthenticated.
     package func crossOriginRules(of bucket: BucketName) async -> [CrossOriginRule] {
-        do throws(AccessError) {
+        do {
             let rules = try await self.crossOrigin.valueOrStale(
                 bucket, in: self.environment,
                 deadline: self.environment.now + MetadataOutage.timeout
-            ) { (deadline) async throws(AccessError) -> [CrossOriginRule]? in
-                do throws(AccessError) {
+            ) { deadline in
+                do {
                     return try await self.bucket(bucket, deadline: deadline).crossOrigin
-                } catch .noSuchBucket { return nil }
+                } catch AccessError.noSuchBucket { return nil }
             }
             return rules ?? []
         } catch { return [] }
@@ -117,34 +117,32 @@ extension Buckets {
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func revoke(
         _ link: RevokedLink, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> LinkRevocation {
+    ) async throws -> LinkRevocation {
         let revoke = RevokeLink(bucket: bucket, link: link)
         let result = try await self.metadata.submit(revoke, deadline: deadline)
         self.known.forget(bucket)
         switch result {
         case .linkRevoked: return .revoked
         case .limitReached: return .listFull
-        case .noSuchBucket: throw .noSuchBucket(bucket)
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         }
     }
 
     /// Revokes all existing links into a bucket. This takes effect as quickly as `revoke`.
-    package func revokeAllLinks(
-        into bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) {
+    package func revokeAllLinks(into bucket: BucketName, deadline: Instant) async throws {
         let raise = RaiseLinkEpoch(of: bucket)
         let result = try await self.metadata.submit(raise, deadline: deadline)
         self.known.forget(bucket)
         switch result {
         case .linkEpochRaised: return
-        case .noSuchBucket: throw .noSuchBucket(bucket)
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         }
     }
 
     /// Returns the individually revoked links, or `nil` if the bucket doesn't exist.
     package func revokedLinks(
         of bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> RevokedLinks? {
+    ) async throws -> RevokedLinks? {
         switch try await self.metadata.query(RevokedLinksQuery(of: bucket), deadline: deadline) {
         case .found(let revoked): return revoked
         case .noSuchBucket, .absent: return nil

@@ -19,16 +19,14 @@ package final class OpenBucket: Sendable {
 }
 
 /// Bucket operations, with this edge's cache of buckets and their keys.
-///
-/// Methods throw an `AccessError` if the bucket's group is unavailable or refuses the operation.
 package struct Buckets: Sendable {
     let environment: any Environment
     var metadata: Metadata
     /// Recently used buckets. Their keys may be used only for authorized requests.
-    let known: TTLCache<BucketName, OpenBucket, AccessError>
+    let known: TTLCache<BucketName, OpenBucket>
     /// CORS rules by bucket. They grant no access, so stale rules are harmless and are served
     /// without a time limit. Otherwise every response would wait for metadata during an outage.
-    let crossOrigin = TTLCache<BucketName, [CrossOriginRule], AccessError>(
+    let crossOrigin = TTLCache<BucketName, [CrossOriginRule]>(
         lifetime: .seconds(1), maxStaleAge: .seconds(Int64.max),
         // Each entry has at most `CatalogLimits.crossOriginBytes`.
         maxEntries: 512,
@@ -52,20 +50,18 @@ package struct Buckets: Sendable {
     ///   respond before the deadline.
     package func open(
         _ name: BucketName, deadline: Instant, bypassCache: Bool = false
-    ) async throws(AccessError) -> OpenBucket {
+    ) async throws -> OpenBucket {
         let open = try await self.known.value(
             name, in: self.environment, deadline: deadline, bypassCache: bypassCache
-        ) { () async throws(AccessError) -> OpenBucket? in
-            let found = try await self.metadata.mappingErrors { () throws(ClusterError) in
-                try await self.metadata.cluster.bucketWithKey(name, deadline: deadline)
-            }
+        ) {
+            let found = try await self.metadata.cluster.bucketWithKey(name, deadline: deadline)
             guard let found else { return nil }
             guard let key = SymmetricKey(bytes: found.key) else {
-                throw .broken("the key of bucket \(name) has \(found.key.count) bytes")
+                throw AccessError.broken("the key of bucket \(name) has \(found.key.count) bytes")
             }
             return OpenBucket(bucket: found.bucket, key: key)
         }
-        guard let open else { throw .noSuchBucket(name) }
+        guard let open else { throw AccessError.noSuchBucket(name) }
         return open
     }
 
@@ -75,13 +71,13 @@ package struct Buckets: Sendable {
     /// A bucket's key never changes, so this accepts an expired entry. Use only its key.
     func open(
         _ name: BucketName, deadline: Instant, sealing version: VersionID
-    ) async throws(AccessError) -> OpenBucket {
+    ) async throws -> OpenBucket {
         if let last = self.known.lastValue(name), last.bucket.version == version { return last }
         let known = try await self.open(name, deadline: deadline)
         if known.bucket.version == version { return known }
         let fresh = try await self.open(name, deadline: deadline, bypassCache: true)
         guard fresh.bucket.version == version else {
-            throw .unavailable("the bucket was deleted and recreated during the request")
+            throw AccessError.unavailable("the bucket was deleted and recreated during the request")
         }
         return fresh
     }
@@ -95,32 +91,24 @@ package struct Buckets: Sendable {
 
     /// Returns the user with this owner ID, or `nil` if the owner is not a user. Bypasses the
     /// cache.
-    package func user(_ owner: OwnerID, deadline: Instant) async throws(AccessError) -> User? {
-        try await self.metadata.mappingErrors { () throws(ClusterError) in
-            try await self.metadata.cluster.user(owner, deadline: deadline)
-        }
+    package func user(_ owner: OwnerID, deadline: Instant) async throws -> User? {
+        try await self.metadata.cluster.user(owner, deadline: deadline)
     }
 
     /// Returns the bucket's owner, cached for at most `bucketLifetime`. Authorization relies on it.
-    package func owner(
-        of name: BucketName, deadline: Instant
-    ) async throws(AccessError) -> OwnerID {
+    package func owner(of name: BucketName, deadline: Instant) async throws -> OwnerID {
         try await self.cachedBucket(name, deadline: deadline).owner
     }
 
     /// Returns the bucket, cached for at most `bucketLifetime`.
-    package func cachedBucket(
-        _ name: BucketName, deadline: Instant
-    ) async throws(AccessError) -> Bucket {
+    package func cachedBucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
         try await self.open(name, deadline: deadline).bucket
     }
 
     // MARK: Current buckets
 
     /// Reads the bucket from its group and updates the cache.
-    package func currentBucket(
-        _ name: BucketName, deadline: Instant
-    ) async throws(AccessError) -> Bucket {
+    package func currentBucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
         try await self.open(name, deadline: deadline, bypassCache: true).bucket
     }
 
@@ -135,11 +123,10 @@ package struct Buckets: Sendable {
     /// no limit. See `BucketUsage.limitBytes`.
     package func limitBytes(
         for name: BucketName, ownedBy owner: OwnerID, deadline: Instant
-    ) async throws(AccessError) -> UInt64? {
+    ) async throws -> UInt64? {
         guard let user = UserName(owner.text) else { return nil }
-        return try await self.metadata.mappingErrors { () throws(ClusterError) in
-            try await self.metadata.cluster.ownDrive(of: user, deadline: deadline)
-        }?.limitBytes(for: name)
+        return try await self.metadata.cluster.ownDrive(of: user, deadline: deadline)?.limitBytes(
+            for: name)
     }
 
     /// Creates a bucket with a new key.
@@ -148,23 +135,23 @@ package struct Buckets: Sendable {
     ///   reached its bucket limit.
     package func createBucket(
         _ name: BucketName, owner: OwnerID, limitBytes: UInt64? = nil, deadline: Instant
-    ) async throws(AccessError) -> BucketCreation {
+    ) async throws -> BucketCreation {
         for _ in 0..<Self.bucketKeyAttempts {
-            let wrapped = try await self.metadata.mappingErrors { () throws(ClusterError) in
-                try await self.metadata.cluster.generateBucketKey(for: name, deadline: deadline)
-            }
+            let wrapped = try await self.metadata.cluster.generateBucketKey(
+                for: name, deadline: deadline)
             let create = CreateBucket(
                 name: name, owner: owner, wrappedKey: wrapped.bytes, limitBytes: limitBytes)
             switch try await self.metadata.submit(create, deadline: deadline) {
             case .bucketCreated: return .created
             case .bucketAlreadyOwned: return .alreadyOwned
-            case .bucketTaken: throw .bucketTaken
-            case .limitReached: throw .unavailable("the group has reached its bucket limit")
+            case .bucketTaken: throw AccessError.bucketTaken
+            case .limitReached:
+                throw AccessError.unavailable("the group has reached its bucket limit")
             // The master key was rotated after the bucket key was wrapped.
             case .wrongMasterKey: continue
             }
         }
-        throw .unavailable("the master key changed during every attempt")
+        throw AccessError.unavailable("the master key changed during every attempt")
     }
 
     /// The maximum number of attempts to create a bucket during master key rotations.
@@ -173,32 +160,24 @@ package struct Buckets: Sendable {
     /// Deletes an empty bucket.
     ///
     /// - Throws: `.bucketNotEmpty` or `.noSuchBucket`.
-    package func deleteBucket(
-        _ name: BucketName, deadline: Instant
-    ) async throws(AccessError) {
+    package func deleteBucket(_ name: BucketName, deadline: Instant) async throws {
         switch try await self.metadata.submit(DeleteBucket(name), deadline: deadline) {
         case .bucketDeleted: self.known.forget(name)
-        case .bucketNotEmpty: throw .bucketNotEmpty
-        case .noSuchBucket: throw .noSuchBucket(name)
+        case .bucketNotEmpty: throw AccessError.bucketNotEmpty
+        case .noSuchBucket: throw AccessError.noSuchBucket(name)
         }
     }
 
     /// Reads the bucket from its group, without using or updating the cache.
-    package func bucket(
-        _ name: BucketName, deadline: Instant
-    ) async throws(AccessError) -> Bucket {
+    package func bucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
         switch try await self.metadata.query(BucketQuery(name), deadline: deadline) {
         case .found(let bucket): return bucket
-        case .noSuchBucket, .absent: throw .noSuchBucket(name)
+        case .noSuchBucket, .absent: throw AccessError.noSuchBucket(name)
         }
     }
 
     /// Returns all buckets of an owner, sorted by name.
-    package func listBuckets(
-        of owner: OwnerID, deadline: Instant
-    ) async throws(AccessError) -> [Bucket] {
-        try await self.metadata.mappingErrors { () throws(ClusterError) in
-            try await self.metadata.cluster.buckets(of: owner, deadline: deadline)
-        }
+    package func listBuckets(of owner: OwnerID, deadline: Instant) async throws -> [Bucket] {
+        try await self.metadata.cluster.buckets(of: owner, deadline: deadline)
     }
 }

@@ -46,7 +46,7 @@ package struct BlockFiles: Sendable {
         let wanted = Array(lengths.dropFirst(skipped).prefix(request.frames.count))
         let offset = lengths.prefix(skipped).reduce(header.offset, +)
         let body = try file.read(wanted.reduce(0, +), at: UInt64(offset))
-        do throws(AccessError) {
+        do {
             return try request.verify(SealedFrames(lengths: wanted, body: [body]))
         } catch { return nil }
     }

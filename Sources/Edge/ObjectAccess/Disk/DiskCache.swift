@@ -120,7 +120,7 @@ final class DiskCache: Sendable {
             return (nil, entry)
         }
         if let unwritten, request.frames == request.blockFrames {
-            do throws(AccessError) { return try request.verify(unwritten) } catch { return nil }
+            do { return try request.verify(unwritten) } catch { return nil }
         }
         guard let entry else { return nil }
         // A system call can't be interrupted, so it runs in a task that the reader can abandon.

@@ -29,12 +29,10 @@ final class CurrentObjects: Sendable {
     /// - Parameter withContent: Whether the caller will read the content.
     func find(
         _ object: HashedObject, withContent: Bool, age: ReadAge, deadline: Instant
-    ) async throws(AccessError) -> CurrentObject {
+    ) async throws -> CurrentObject {
         while true {
-            let group = try await self.metadata.mappingErrors { () throws(ClusterError) in
-                try await self.metadata.cluster.owner(
-                    of: object.name.bucket.slot, deadline: deadline)
-            }
+            let group = try await self.metadata.cluster.owner(
+                of: object.name.bucket.slot, deadline: deadline)
             switch age {
             case .bounded:
                 if let known = self.heads.findRecent(object, in: group, withContent: withContent) {
@@ -45,9 +43,7 @@ final class CurrentObjects: Sendable {
             let current = try await self.find(
                 object, in: group, withContent: withContent, deadline: deadline)
             if let current { return current }
-            try await self.metadata.mappingErrors { () throws(ClusterError) in
-                try await self.metadata.cluster.slotMoved(deadline: deadline)
-            }
+            try await self.metadata.cluster.slotMoved(deadline: deadline)
         }
     }
 
@@ -57,30 +53,27 @@ final class CurrentObjects: Sendable {
     /// leader, and concurrent callers share that request. Otherwise the leader sends the object.
     private func find(
         _ object: HashedObject, in group: GroupID, withContent: Bool, deadline: Instant
-    ) async throws(AccessError) -> CurrentObject? {
+    ) async throws -> CurrentObject? {
         let query = AnyQuery(
             ObjectQuery(object.name.key, in: object.name.bucket, withManifest: withContent))
         if await self.hasCandidate(
             object, in: group, query, withContent: withContent, deadline: deadline)
         {
-            let index = try await self.metadata.mappingErrors { () throws(ClusterError) in
-                try await self.heads.readIndex(of: group, deadline: deadline)
-            }
+            let index = try await self.heads.readIndex(of: group, deadline: deadline)
             let known = await self.heads.find(
                 object, in: group, through: index, withContent: withContent)
             if let known { return known }
         }
-        let (answer, applied) = try await self.metadata.mappingErrors { () throws(ClusterError) in
-            try await self.metadata.cluster.queryLeader(query, in: group, deadline: deadline)
-        }
+        let (answer, applied) = try await self.metadata.cluster.queryLeader(
+            query, in: group, deadline: deadline)
         if case .slotNotOwned = answer { return nil }
         let current: CurrentObject
         switch answer.result(of: ObjectQuery.self) {
         case .found(let found):
             current = try await self.open(found, in: object.name.bucket, deadline: deadline)
         case .absent: current = .absent
-        case .noSuchBucket: throw .noSuchBucket(object.name.bucket)
-        case nil: throw .broken("unexpected answer to an object query")
+        case .noSuchBucket: throw AccessError.noSuchBucket(object.name.bucket)
+        case nil: throw AccessError.broken("unexpected answer to an object query")
         }
         self.heads.admit(current, of: object, in: group, readAt: applied)
         return current
@@ -98,7 +91,7 @@ final class CurrentObjects: Sendable {
         else {
             return false
         }
-        do throws(AccessError) {
+        do {
             let current: CurrentObject
             switch answer.result(of: ObjectQuery.self) {
             case .found(let found):
@@ -118,7 +111,7 @@ final class CurrentObjects: Sendable {
     /// unchanged.
     func open(
         _ object: FoundObject, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> CurrentObject {
+    ) async throws -> CurrentObject {
         let head = object.head
         switch object.manifest {
         case nil: return .present(head, .unknown)
@@ -130,7 +123,7 @@ final class CurrentObjects: Sendable {
                 let plain = codec.openWhole(sealed, plainBytes: plainBytes)
             else {
                 self.counters.stores.framesRefused.add()
-                throw .unreadable("could not decrypt inline version \(head.version)")
+                throw AccessError.unreadable("could not decrypt inline version \(head.version)")
             }
             return .present(head, .plain(plain))
         case .chunks(let chunks): return .present(head, .manifest(.chunks(chunks)))

@@ -16,30 +16,28 @@ extension ObjectAccess {
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func delete(
         _ version: VersionName, of key: ObjectKey, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> Bool {
+    ) async throws -> Bool {
         let delete = DeleteVersion(bucket: bucket, key: key, version: version)
         switch try await self.metadata.submit(delete, deadline: deadline) {
         case .versionDeleted(let wasMarker): return wasMarker
-        case .noSuchBucket: throw .noSuchBucket(bucket)
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         }
     }
 
     /// Returns one page of versions, which reflects every write acknowledged before the call.
     ///
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
-    package func list(
-        _ list: ListVersions, deadline: Instant
-    ) async throws(AccessError) -> VersionPage {
+    package func list(_ list: ListVersions, deadline: Instant) async throws -> VersionPage {
         switch try await self.metadata.query(VersionsQuery(list), deadline: deadline) {
         case .found(let page): return page
-        case .noSuchBucket, .absent: throw .noSuchBucket(list.bucket)
+        case .noSuchBucket, .absent: throw AccessError.noSuchBucket(list.bucket)
         }
     }
 
     /// Returns the key's latest version if it is a delete marker, and `nil` otherwise.
     package func deleteMarker(
         hiding key: ObjectKey, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> VersionID? {
+    ) async throws -> VersionID? {
         let list = ListVersions(bucket: bucket, prefix: key.utf8, limit: 1)
         let first = try await self.list(list, deadline: deadline).entries.first
         guard let first, first.key == key, case .deleteMarker(_, let marker, _) = first.content

@@ -12,8 +12,8 @@ import Synchronization
 ///
 /// The methods are inlinable because links and signatures need several lookups per request, and
 /// generic code is slow across modules unless it is specialized.
-package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure: Error>: Sendable {
-    @usableFromInline typealias Outcome = Result<Value?, Failure>
+package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
+    @usableFromInline typealias Outcome = Result<Value?, any Error>
     /// Receives `nil` if the loading caller was cancelled. One of the waiters then loads.
     @usableFromInline typealias Waiter = UnsafeContinuation<Outcome?, Never>
 
@@ -99,8 +99,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure:
     /// - Throws: The error of `fetch`, or of the shared load that this call joined.
     @inlinable package func value(
         _ key: Key, in environment: any Environment, deadline: Instant, bypassCache: Bool = false,
-        fetch: () async throws(Failure) -> Value?
-    ) async throws(Failure) -> Value? {
+        fetch: () async throws -> Value?
+    ) async throws -> Value? {
         // A miss from a load that began before this call may already be out of date.
         var acceptsAbsence = false
         var mustLoad = bypassCache
@@ -124,7 +124,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure:
                 acceptsAbsence = true
                 mustLoad = false
             case .fetch(let load):
-                do throws(Failure) {
+                do {
                     let value = try await fetch()
                     self.end(load, of: key, .success(value), startedAt: now)
                     return value
@@ -151,14 +151,14 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure:
     /// - Throws: The error of `fetch`, if it is another error or there is no stale value.
     @inlinable package func valueOrStale(
         _ key: Key, in environment: any Environment, deadline: Instant,
-        isUnavailable: @escaping @Sendable (Failure) -> Bool = { _ in true },
-        fetch: @escaping @Sendable (_ deadline: Instant) async throws(Failure) -> Value?
-    ) async throws(Failure) -> Value? {
+        isUnavailable: @escaping @Sendable (any Error) -> Bool = { _ in true },
+        fetch: @escaping @Sendable (_ deadline: Instant) async throws -> Value?
+    ) async throws -> Value? {
         let now = environment.now
         if let fresh = self.fresh(key, at: now) { return fresh }
         let timeout = now + MetadataOutage.timeout
-        let fetchOrPostpone = { @Sendable (end: Instant) async throws(Failure) -> Value? in
-            do throws(Failure) { return try await fetch(end) } catch {
+        let fetchOrPostpone = { @Sendable (end: Instant) async throws -> Value? in
+            do { return try await fetch(end) } catch {
                 // Spare other callers the wait until the next refresh is due.
                 if isUnavailable(error) { self.postponeRefresh(of: key, at: environment.now) }
                 throw error
@@ -172,8 +172,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure:
             else { return value }
             environment.loops[0].spawn {
                 let outcome: Outcome
-                do throws(Failure) { outcome = .success(try await fetchOrPostpone(timeout)) } catch
-                {
+                do { outcome = .success(try await fetchOrPostpone(timeout)) } catch {
                     outcome = .failure(error)
                 }
                 self.end(load, of: key, outcome, startedAt: now)
@@ -181,9 +180,9 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure:
             return value
         }
         let end = self.stale(key, at: now) == nil ? deadline : min(deadline, timeout)
-        do throws(Failure) {
+        do {
             return try await self.value(key, in: environment, deadline: end) {
-                () async throws(Failure) -> Value? in try await fetchOrPostpone(end)
+                try await fetchOrPostpone(end)
             }
         } catch {
             guard isUnavailable(error), let last = self.stale(key, at: environment.now) else {
@@ -198,8 +197,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure:
     /// - Throws: The error of `fetch`.
     package func revalidate(
         _ key: Key, in environment: any Environment, deadline: Instant,
-        fetch: () async throws(Failure) -> Value?
-    ) async throws(Failure) {
+        fetch: () async throws -> Value?
+    ) async throws {
         let now = environment.now
         if let cached = self.valid(key, at: now), now - cached.loadedAt < self.refreshAge { return }
         _ = try await self.value(

@@ -15,7 +15,7 @@ package final class BlockCache: Sendable {
     package static let blockBytes = 1 << 20
     package static let framesPerBlock = BlockCache.blockBytes / SealedLayout.frameBytes
 
-    private typealias Outcome = Result<CachedBlock, AccessError>
+    private typealias Outcome = Result<CachedBlock, any Error>
     /// Receives `nil` if the fetch was cancelled. One of the waiters then fetches.
     private typealias Waiter = UnsafeContinuation<Outcome?, Never>
 
@@ -88,8 +88,8 @@ package final class BlockCache: Sendable {
     ///
     /// - Throws: The error of whichever fetch was used.
     package func block(
-        _ key: BlockKey, fetch: () async throws(AccessError) -> CachedBlock
-    ) async throws(AccessError) -> CachedBlock {
+        _ key: BlockKey, fetch: () async throws -> CachedBlock
+    ) async throws -> CachedBlock {
         while true {
             switch self.find(key) {
             case .block(let block): return block
@@ -97,7 +97,7 @@ package final class BlockCache: Sendable {
                 self.counters.blocksCoalesced.add()
                 if let outcome = await self.wait(for: key) { return try outcome.get() }
             case .fetch:
-                do throws(AccessError) {
+                do {
                     let block = try await fetch()
                     self.finish(key, .success(block))
                     return block
@@ -149,16 +149,14 @@ package final class BlockCache: Sendable {
 
     /// Fetches a block that will be needed soon, unless it is cached or being fetched. Readers that
     /// need it in the meantime join this fetch.
-    package func prefetch(
-        _ key: BlockKey, fetch: () async throws(AccessError) -> CachedBlock
-    ) async {
+    package func prefetch(_ key: BlockKey, fetch: () async throws -> CachedBlock) async {
         let isWanted = self.state.withLock { state in
             guard !state.blocks.contains(key), state.fetching[key] == nil else { return false }
             state.fetching[key] = []
             return true
         }
         guard isWanted else { return }
-        do throws(AccessError) {
+        do {
             let block = try await fetch()
             self.finish(key, .success(block), isExpected: true)
         } catch {
@@ -169,8 +167,8 @@ package final class BlockCache: Sendable {
     /// Returns what waiters receive after a failed fetch. A cancellation or a revoked lease says
     /// nothing about the block, so another reader retries. Any other error goes to all waiters at
     /// once: if each retried in turn, the last would wait through all the others' timeouts.
-    private static func outcome(of error: AccessError) -> Outcome? {
-        Task.isCancelled || error == .forbidden ? nil : .failure(error)
+    private static func outcome(of error: any Error) -> Outcome? {
+        Task.isCancelled || error as? AccessError == .forbidden ? nil : .failure(error)
     }
 
     private func find(_ key: BlockKey) -> Found {

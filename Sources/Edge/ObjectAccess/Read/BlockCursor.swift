@@ -39,9 +39,9 @@ struct BlockCursor: Sendable {
         }
 
         /// Returns a request for the frames that cover a range of the block.
-        func request(covering wanted: Range<UInt64>) throws(AccessError) -> FrameRequest {
+        func request(covering wanted: Range<UInt64>) throws -> FrameRequest {
             guard let request = self.request(self.frames(covering: wanted)) else {
-                throw .broken("chunk \(self.key.chunk) has an invalid size")
+                throw AccessError.broken("chunk \(self.key.chunk) has an invalid size")
             }
             return request
         }

@@ -51,8 +51,8 @@ package final class BlockReader: Sendable {
     /// Returns a block, and leaves it in memory. Concurrent calls share one read.
     func block(
         _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
-    ) async throws(AccessError) -> CachedBlock {
-        try await self.memory.block(location.key) { () async throws(AccessError) in
+    ) async throws -> CachedBlock {
+        try await self.memory.block(location.key) {
             try await self.load(location, from: source, on: loop)
         }
     }
@@ -65,7 +65,7 @@ package final class BlockReader: Sendable {
         _ location: BlockCursor.Location, from source: any ChunkSource, mayStore: Bool,
         _ reservation: ReadReservation, on loop: any EventLoop
     ) async {
-        await self.memory.prefetch(location.key) { () async throws(AccessError) in
+        await self.memory.prefetch(location.key) {
             defer { reservation.release() }
             return try await self.load(location, from: source, on: loop)
         }
@@ -77,7 +77,7 @@ package final class BlockReader: Sendable {
 
     private func load(
         _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
-    ) async throws(AccessError) -> CachedBlock {
+    ) async throws -> CachedBlock {
         let request = try location.request(covering: location.range)
         let (frames, tier) = try await self.frames(request, from: source, on: loop)
         return self.makeBlock(frames, from: tier)
@@ -91,7 +91,7 @@ package final class BlockReader: Sendable {
     /// Reads frames from the disk or else from their source, without caching them.
     func frames(
         _ request: FrameRequest, from source: any ChunkSource, on loop: any EventLoop
-    ) async throws(AccessError) -> (frames: VerifiedFrames, tier: CacheTier?) {
+    ) async throws -> (frames: VerifiedFrames, tier: CacheTier?) {
         if let frames = await self.disk?.read(request, on: loop) { return (frames, .disk) }
         let isBlock = request.frames == request.blockFrames
         (isBlock ? self.counters.blockMisses : self.counters.partsFetched).add()
@@ -117,7 +117,7 @@ package final class BlockReader: Sendable {
     /// Puts a block on the disk unless it is there and intact, and returns whether that worked.
     func warm(
         _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
-    ) async throws(AccessError) -> Bool {
+    ) async throws -> Bool {
         guard let disk = self.disk, disk.isWritable else { return false }
         var sealed = self.memory.cachedBlock(location.key)?.sealed
         if sealed == nil {
@@ -139,16 +139,17 @@ package final class BlockReader: Sendable {
     /// - Throws: The error of `source`.
     package func sealedFrames(
         _ request: FrameRequest, from source: any ChunkSource, on loop: any EventLoop
-    ) async throws(AccessError) -> SealedFrames {
+    ) async throws -> SealedFrames {
         try await self.frames(request, from: source, on: loop).frames.sealed
     }
 
     /// Caches a whole block that arrived with a lease. Its first reader counts as a miss.
     ///
     /// - Throws: `.unreadable` if the frames are not authentic, or not a whole block.
-    package func insert(_ sealed: SealedFrames, for request: FrameRequest) throws(AccessError) {
+    package func insert(_ sealed: SealedFrames, for request: FrameRequest) throws {
         guard request.frames == request.blockFrames else {
-            throw .unreadable("frames \(request.frames) of \(request.chunk.name) are not a block")
+            throw AccessError.unreadable(
+                "frames \(request.frames) of \(request.chunk.name) are not a block")
         }
         self.memory.insert(
             self.makeBlock(try request.verify(sealed), from: nil), for: request.block)

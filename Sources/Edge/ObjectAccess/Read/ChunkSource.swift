@@ -12,12 +12,12 @@ package enum ReadableContent: Sendable {
 package protocol ChunkSource: Sendable {
     /// Returns the run that contains the byte at `position`, which must be within the version.
     /// Chunks come one run at a time, because an object may have fifty thousand.
-    func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun
+    func run(at position: UInt64, deadline: Instant) async throws -> ChunkRun
 
     /// Fetches frames of one block, bypassing this node's caches.
     func fetch(
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> VerifiedFrames
+    ) async throws -> VerifiedFrames
 }
 
 /// The chunks of a version whose manifest lists them directly.
@@ -30,7 +30,7 @@ struct ListedChunks: ChunkSource {
 
     func fetch(
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> VerifiedFrames {
+    ) async throws -> VerifiedFrames {
         try await self.stores.read(request, in: self.bucket.slot, on: loop, deadline: deadline)
     }
 }

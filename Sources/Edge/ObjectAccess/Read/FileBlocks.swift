@@ -46,7 +46,7 @@ package final class FileBlocks {
 
     /// Returns a block, or `nil` if it has no digest or more chunks than fit into a row. Ask in
     /// ascending order, since the manifest is read in pages.
-    package func recorded(_ index: Int) async throws(AccessError) -> Block? {
+    package func recorded(_ index: Int) async throws -> Block? {
         let range = self.range(ofBlock: index)
         var chunks: [ChunkReference] = []
         var position = range.lowerBound
@@ -64,13 +64,13 @@ package final class FileBlocks {
     }
 
     /// Calls `visit` with each of the first `maxBlocks` blocks that `recorded` returns.
-    package func forEachRecorded(_ visit: (Block) -> Void) async throws(AccessError) {
+    package func forEachRecorded(_ visit: (Block) -> Void) async throws {
         for index in 0..<min(self.count, Self.maxBlocks) {
             if let block = try await self.recorded(index) { visit(block) }
         }
     }
 
-    private func chunk(startingAt position: UInt64) async throws(AccessError) -> ChunkReference? {
+    private func chunk(startingAt position: UInt64) async throws -> ChunkReference? {
         var location = self.cursor?.location(at: position)
         if location == nil, case .chunks(let source) = self.reader.content {
             let deadline = self.reader.blocks.deadline
@@ -87,9 +87,7 @@ package final class FileBlocks {
 
     /// Returns the file's content hash, or `nil` if that takes more than `maxBlocks` blocks or
     /// `maxReads` reads.
-    package func contentHash(maxReads: Int = FileBlocks.maxReadBlocks) async throws(AccessError)
-        -> [UInt8]?
-    {
+    package func contentHash(maxReads: Int = FileBlocks.maxReadBlocks) async throws -> [UInt8]? {
         guard self.count <= Self.maxBlocks else { return nil }
         let page = try await self.page(of: 0..<self.count, maxReads: maxReads)
         guard page.count == self.count else { return nil }
@@ -98,15 +96,14 @@ package final class FileBlocks {
 
     /// Returns the concatenated SHA-256s of the blocks from `first` on: at least one if there is
     /// any, and at most `limit`.
-    package func hashes(from first: Int, limit: Int) async throws(AccessError) -> [UInt8] {
+    package func hashes(from first: Int, limit: Int) async throws -> [UInt8] {
         let indices = (first..<first + limit).clamped(to: 0..<self.count)
         let page = try await self.page(of: indices, maxReads: Self.maxReadBlocks)
         return try await self.completing(page, from: first)
     }
 
     /// Returns the recorded hash of each block or `nil`, and ends before too many are `nil`.
-    private func page(of indices: Range<Int>, maxReads: Int) async throws(AccessError) -> [[UInt8]?]
-    {
+    private func page(of indices: Range<Int>, maxReads: Int) async throws -> [[UInt8]?] {
         var page: [[UInt8]?] = []
         var readsLeft = maxReads
         for index in indices {
@@ -118,9 +115,7 @@ package final class FileBlocks {
         return page
     }
 
-    private func completing(
-        _ page: [[UInt8]?], from first: Int
-    ) async throws(AccessError) -> [UInt8] {
+    private func completing(_ page: [[UInt8]?], from first: Int) async throws -> [UInt8] {
         var hashes: [UInt8] = []
         for (index, hash) in zip(first..., page) {
             if let hash {
@@ -154,7 +149,7 @@ package final class FileBlocks {
     /// The content is hashed as it arrives, so memory doesn't grow with the pieces' size.
     package func hashPieces(
         of range: Range<UInt64>, pieceBytes: Int, crc: CRC, _ take: (Piece) -> Void
-    ) async throws(AccessError) {
+    ) async throws {
         self.reader.restrict(to: range)
         var hasher = PieceHasher(pieceBytes: pieceBytes, kind: crc)
         while let bytes = try await self.reader.next() {

@@ -32,10 +32,10 @@ package struct FrameRequest: Sendable {
     /// Decrypts and authenticates the frames.
     ///
     /// - Throws: `.unreadable` unless `sealed` is exactly what was stored.
-    package func verify(_ sealed: SealedFrames) throws(AccessError) -> VerifiedFrames {
+    package func verify(_ sealed: SealedFrames) throws -> VerifiedFrames {
         var assembly = FrameAssembly(self)
         if let bad = assembly.take(self.frames, lengths: sealed.lengths, body: sealed.body).first {
-            throw .unreadable("\(bad.error)")
+            throw AccessError.unreadable("\(bad.error)")
         }
         return assembly.finish()
     }

@@ -36,13 +36,13 @@ final class MultipartChunks: ChunkSource {
 
     func fetch(
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> VerifiedFrames {
+    ) async throws -> VerifiedFrames {
         try await self.stores.read(request, in: self.bucket.slot, on: loop, deadline: deadline)
     }
 
     fileprivate func listParts(
         from first: PartNumber, limit: Int, deadline: Instant
-    ) async throws(AccessError) -> [ListedPart] {
+    ) async throws -> [ListedPart] {
         var parts: [ListedPart] = []
         var next: PartNumber? = first
         while let number = next, parts.count < limit {
@@ -55,9 +55,9 @@ final class MultipartChunks: ChunkSource {
         return Array(parts.prefix(limit))
     }
 
-    func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun {
+    func run(at position: UInt64, deadline: Instant) async throws -> ChunkRun {
         guard let extent = self.parts.part(at: position - self.start) else {
-            throw .broken("manifest \(self.manifest) is shorter than its version")
+            throw AccessError.broken("manifest \(self.manifest) is shorter than its version")
         }
         if let inner = self.inner.withLock({ $0 }), inner.number == extent.number {
             return try await inner.chunks.run(at: position, deadline: deadline)
@@ -65,7 +65,8 @@ final class MultipartChunks: ChunkSource {
         let rows = try await self.metadata.parts(
             of: self.manifest, in: self.bucket, from: extent.number, deadline: deadline)
         guard let first = rows.first, first.number == extent.number else {
-            throw .unreadable("part \(extent.number) of manifest \(self.manifest) was deleted")
+            throw AccessError.unreadable(
+                "part \(extent.number) of manifest \(self.manifest) was deleted")
         }
         switch first.content {
         case .chunks: return try self.run(of: rows, from: extent)
@@ -78,9 +79,7 @@ final class MultipartChunks: ChunkSource {
 
     /// Returns the chunks of `first` and the parts that directly follow it in the page, up to about
     /// one row of chunks.
-    private func run(
-        of rows: [ManifestPart], from first: PartTable.Extent
-    ) throws(AccessError) -> ChunkRun {
+    private func run(of rows: [ManifestPart], from first: PartTable.Extent) throws -> ChunkRun {
         var chunks: [ChunkReference] = []
         var extent = first
         for row in rows where chunks.count < CatalogLimits.chunksPerRow {
@@ -89,7 +88,8 @@ final class MultipartChunks: ChunkSource {
             guard row.number == extent.number, case .chunks(let ofPart) = row.content else { break }
             let size = ofPart.reduce(0) { $0 + UInt64($1.plainLength) }
             guard size == extent.sizeBytes else {
-                throw .broken("part \(row.number) of manifest \(self.manifest) has the wrong size")
+                throw AccessError.broken(
+                    "part \(row.number) of manifest \(self.manifest) has the wrong size")
             }
             chunks += ofPart
             guard let next = self.parts.part(at: extent.range.upperBound) else { break }
@@ -100,7 +100,7 @@ final class MultipartChunks: ChunkSource {
 
     private func open(
         _ id: ManifestID, at extent: PartTable.Extent, deadline: Instant
-    ) async throws(AccessError) -> MultipartChunks {
+    ) async throws -> MultipartChunks {
         let query = ManifestQuery(id, in: self.bucket)
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(.parts(let parts)) where parts.sizeBytes == extent.sizeBytes:
@@ -108,8 +108,11 @@ final class MultipartChunks: ChunkSource {
                 id, parts, in: self.bucket, key: self.bucketKey,
                 startingAt: self.start + extent.start, metadata: self.metadata, stores: self.stores)
         case .absent, .noSuchBucket:
-            throw .unreadable("part \(extent.number) of manifest \(self.manifest) was deleted")
-        case .found: throw .broken("part \(extent.number) has a manifest of the wrong kind or size")
+            throw AccessError.unreadable(
+                "part \(extent.number) of manifest \(self.manifest) was deleted")
+        case .found:
+            throw AccessError.broken(
+                "part \(extent.number) has a manifest of the wrong kind or size")
         }
     }
 }
@@ -132,7 +135,7 @@ extension ObjectReader {
     /// - Throws: `AccessError` if the manifest can't be read.
     package func listParts(
         from first: PartNumber, limit: Int, deadline: Instant
-    ) async throws(AccessError) -> [ListedPart] {
+    ) async throws -> [ListedPart] {
         try await self.multipart?.listParts(from: first, limit: limit, deadline: deadline) ?? []
     }
 }
@@ -141,7 +144,7 @@ extension Metadata {
     /// Returns a page of a manifest's part rows starting at `first`, or none at the end.
     func parts(
         of manifest: ManifestID, in bucket: BucketName, from first: PartNumber, deadline: Instant
-    ) async throws(AccessError) -> [ManifestPart] {
+    ) async throws -> [ManifestPart] {
         let query = ManifestPartsQuery(
             manifest, in: bucket, from: first, limit: CatalogLimits.partRowsPerPage)
         switch try await self.query(query, deadline: deadline) {

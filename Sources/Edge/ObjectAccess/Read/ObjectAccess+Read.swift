@@ -12,17 +12,17 @@ extension ObjectAccess {
     package func head(
         _ object: HashedObject, version: VersionName? = nil, age: ReadAge = .current,
         deadline: Instant
-    ) async throws(AccessError) -> ObjectHead {
+    ) async throws -> ObjectHead {
         let found = try await self.find(
             object, version, withContent: false, age: age, deadline: deadline)
-        guard case .present(let head, _) = found else { throw .noSuchKey }
+        guard case .present(let head, _) = found else { throw AccessError.noSuchKey }
         return head
     }
 
     private func find(
         _ object: HashedObject, _ version: VersionName?, withContent: Bool, age: ReadAge,
         deadline: Instant
-    ) async throws(AccessError) -> CurrentObject {
+    ) async throws -> CurrentObject {
         guard let version else {
             return try await self.currentObjects.find(
                 object, withContent: withContent, age: age, deadline: deadline)
@@ -41,7 +41,7 @@ extension ObjectAccess {
     package func read(
         _ object: HashedObject, version: VersionName? = nil, age: ReadAge = .current,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> ObjectReader {
+    ) async throws -> ObjectReader {
         let found = try await self.find(
             object, version, withContent: true, age: age, deadline: deadline)
         return try await self.read(found, in: object.name.bucket, on: loop, deadline: deadline)
@@ -50,7 +50,7 @@ extension ObjectAccess {
     /// Opens a version whose head and manifest the caller already has.
     package func read(
         _ version: FoundObject, in bucket: BucketName, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> ObjectReader {
+    ) async throws -> ObjectReader {
         let object = try await self.currentObjects.open(version, in: bucket, deadline: deadline)
         return try await self.read(object, in: bucket, on: loop, deadline: deadline)
     }
@@ -58,7 +58,7 @@ extension ObjectAccess {
     /// Opens parts of an upload for reading, as the object that they would make.
     package func read(
         _ parts: PartTable, of upload: UploadName, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> ObjectReader {
+    ) async throws -> ObjectReader {
         let bucket = try await self.buckets.cachedBucket(upload.bucket, deadline: deadline)
         let head = ObjectHead(
             version: bucket.version, manifest: upload.id.manifest, isInline: false,
@@ -71,8 +71,8 @@ extension ObjectAccess {
 
     private func read(
         _ object: CurrentObject, in bucket: BucketName, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> ObjectReader {
-        guard case .present(let head, let content) = object else { throw .noSuchKey }
+    ) async throws -> ObjectReader {
+        guard case .present(let head, let content) = object else { throw AccessError.noSuchKey }
         let open = try await self.buckets.open(bucket, deadline: deadline, sealing: head.sealedFor)
         let opened: ReadableContent
         switch content {
@@ -82,7 +82,7 @@ extension ObjectAccess {
             opened = .chunks(ListedChunks(run: run, bucket: bucket, stores: self.chunkReader))
         case .manifest(.parts(let parts)):
             guard parts.sizeBytes == head.size else {
-                throw .broken("version \(head.version) and its parts differ in size")
+                throw AccessError.broken("version \(head.version) and its parts differ in size")
             }
             // The content may outlive the request, so it must not retain the request's lease.
             opened = .chunks(
@@ -90,7 +90,7 @@ extension ObjectAccess {
                     head.manifest, parts, in: bucket, key: open.key, startingAt: 0,
                     metadata: Metadata(cluster: self.metadata.cluster), stores: self.chunkReader))
         case .unknown, .manifest(.inline):
-            throw .broken("version \(head.version) was loaded without its manifest")
+            throw AccessError.broken("version \(head.version) was loaded without its manifest")
         }
         return ObjectReader(head: head, content: opened, blocks: self.blocks, loop: loop)
     }
@@ -98,7 +98,7 @@ extension ObjectAccess {
     /// Returns the head of a key's current version, without a precomputed `HashedObject`.
     package func head(
         _ key: ObjectKey, in bucket: BucketName, age: ReadAge = .current, deadline: Instant
-    ) async throws(AccessError) -> ObjectHead {
+    ) async throws -> ObjectHead {
         try await self.head(HashedObject(key, in: bucket), age: age, deadline: deadline)
     }
 
@@ -106,20 +106,21 @@ extension ObjectAccess {
     package func read(
         _ key: ObjectKey, in bucket: BucketName, age: ReadAge = .current,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> ObjectReader {
+    ) async throws -> ObjectReader {
         try await self.read(HashedObject(key, in: bucket), age: age, on: loop, deadline: deadline)
     }
 
     /// Reads a specific version from its group. Only current versions are cached.
     private func version(
         _ version: VersionName, of name: ObjectName, withContent: Bool, deadline: Instant
-    ) async throws(AccessError) -> CurrentObject {
+    ) async throws -> CurrentObject {
         let query = VersionQuery(
             version, of: name.key, in: name.bucket, withManifest: withContent)
         switch try await self.metadata.query(query, deadline: deadline) {
-        case .absent: throw .noSuchVersion
-        case .noSuchBucket: throw .noSuchBucket(name.bucket)
-        case .found(.deleteMarker(let marker, let time)): throw .isDeleteMarker(marker, at: time)
+        case .absent: throw AccessError.noSuchVersion
+        case .noSuchBucket: throw AccessError.noSuchBucket(name.bucket)
+        case .found(.deleteMarker(let marker, let time)):
+            throw AccessError.isDeleteMarker(marker, at: time)
         case .found(.object(let object)):
             return try await self.currentObjects.open(object, in: name.bucket, deadline: deadline)
         }

@@ -60,7 +60,7 @@ package final class ObjectReader {
     ///
     /// - Throws: `.unreadable` if no copy of a chunk can be read or the version was deleted;
     ///   `.unavailable` if no memory becomes available in time.
-    package func next() async throws(AccessError) -> ArraySlice<UInt8>? {
+    package func next() async throws -> ArraySlice<UInt8>? {
         self.reservation = nil
         self.ahead.asked(at: self.loop.now)
         guard !self.rest.isEmpty else { return nil }
@@ -68,7 +68,8 @@ package final class ObjectReader {
         switch self.content {
         case .inline(let bytes):
             guard self.rest.upperBound <= UInt64(bytes.count) else {
-                throw .broken("version \(self.head.version) is shorter than its recorded size")
+                throw AccessError.broken(
+                    "version \(self.head.version) is shorter than its recorded size")
             }
             part = bytes[Int(self.rest.lowerBound)..<Int(self.rest.upperBound)]
         case .chunks(let source):
@@ -88,52 +89,47 @@ package final class ObjectReader {
     ///   the content must not be stored.
     /// - Throws: The errors of `next`, or `.overloaded` if readers hold too much memory.
     @discardableResult
-    package func warm() async throws(AccessError) -> Bool {
+    package func warm() async throws -> Bool {
         guard self.mayStore, let disk = self.blocks.disk, self.rest.count <= disk.capacityBytes
         else { return false }
         guard case .chunks(let source) = self.content else { return true }
         let (blocks, loop) = (self.blocks, self.loop)
-        let outcome = await withTaskGroup(of: Result<Bool, AccessError>.self) { group in
+        return try await withThrowingTaskGroup(of: Bool.self) { group in
             defer { group.cancelAll() }
             var running = 0
-            do throws(AccessError) {
-                while !self.rest.isEmpty || running > 0 {
-                    if !self.rest.isEmpty, running < Self.warmWindow,
-                        let reservation = blocks.budget.tryAcquire(BlockCache.blockBytes)
-                    {
-                        let next = try await self.location(at: self.rest.lowerBound, in: source)
-                        let end = self.rest.upperBound
-                        self.rest = min(next.range.upperBound, end)..<end
-                        running += 1
-                        group.addTask {
-                            defer { reservation.release() }
-                            do throws(AccessError) {
-                                return .success(try await blocks.warm(next, from: source, on: loop))
-                            } catch { return .failure(error) }
-                        }
-                        continue
+            while !self.rest.isEmpty || running > 0 {
+                if !self.rest.isEmpty, running < Self.warmWindow,
+                    let reservation = blocks.budget.tryAcquire(BlockCache.blockBytes)
+                {
+                    let next = try await self.location(at: self.rest.lowerBound, in: source)
+                    let end = self.rest.upperBound
+                    self.rest = min(next.range.upperBound, end)..<end
+                    running += 1
+                    group.addTask {
+                        defer { reservation.release() }
+                        return try await blocks.warm(next, from: source, on: loop)
                     }
-                    guard let isStored = try await group.next()?.get() else { throw .overloaded }
-                    guard isStored else { return Result<Bool, AccessError>.success(false) }
-                    running -= 1
+                    continue
                 }
-                return .success(true)
-            } catch { return .failure(error) }
+                guard let isStored = try await group.next() else { throw AccessError.overloaded }
+                guard isStored else { return false }
+                running -= 1
+            }
+            return true
         }
-        return try outcome.get()
     }
 
     /// Returns the block that contains a byte.
     private func location(
         at position: UInt64, in source: any ChunkSource
-    ) async throws(AccessError) -> BlockCursor.Location {
+    ) async throws -> BlockCursor.Location {
         if let location = self.cursor?.location(at: position) { return location }
         // A run covers half a gigabyte or more, so the pause between runs is negligible.
         var cursor = BlockCursor(try await source.run(at: position, deadline: self.blocks.deadline))
         let location = cursor.location(at: position)
         self.cursor = cursor
         guard let location else {
-            throw .broken("version \(self.head.version) has too few chunks for its size")
+            throw AccessError.broken("version \(self.head.version) has too few chunks for its size")
         }
         return location
     }
@@ -142,7 +138,7 @@ package final class ObjectReader {
 
     private func part(
         of location: BlockCursor.Location, _ source: any ChunkSource
-    ) async throws(AccessError) -> ArraySlice<UInt8> {
+    ) async throws -> ArraySlice<UInt8> {
         let wanted = self.rest.clamped(to: location.range)
         // False if the start of the block was already sent, and would be fetched again.
         let isCovered = wanted == location.range
@@ -165,12 +161,12 @@ package final class ObjectReader {
     /// Reads only the next frame, because the read budget is low.
     private func throttledPart(
         _ wanted: Range<UInt64>, _ location: BlockCursor.Location, _ source: any ChunkSource
-    ) async throws(AccessError) -> ArraySlice<UInt8> {
+    ) async throws -> ArraySlice<UInt8> {
         self.blocks.counters.partsThrottled.add()
         guard
             let reservation = await self.blocks.budget.acquireFrame(
                 by: self.blocks.deadline, on: self.loop)
-        else { throw .unavailable("timed out waiting for read buffer memory") }
+        else { throw AccessError.unavailable("timed out waiting for read buffer memory") }
         self.reservation = reservation
         let restOfFrame = SealedLayout.frameBytes - location.offsetInFrame(of: wanted.lowerBound)
         let part = wanted.prefix(restOfFrame)
@@ -184,9 +180,10 @@ package final class ObjectReader {
     /// Returns a range of a block, and decides which tiers keep the block.
     private func cut(
         _ wanted: Range<UInt64>, from block: CachedBlock, _ location: BlockCursor.Location
-    ) async throws(AccessError) -> ArraySlice<UInt8> {
+    ) async throws -> ArraySlice<UInt8> {
         guard block.plain.count == location.range.count else {
-            throw .broken("chunk \(location.key.chunk) differs in size from its manifest")
+            throw AccessError.broken(
+                "chunk \(location.key.chunk) differs in size from its manifest")
         }
         self.tier = block.noteRead()
         if !self.mayStore { self.blocks.memory.remove(location.key) }
@@ -200,7 +197,7 @@ package final class ObjectReader {
     /// Reads only the frames that cover the range, bypassing the memory tier.
     private func frames(
         of wanted: Range<UInt64>, _ location: BlockCursor.Location, _ source: any ChunkSource
-    ) async throws(AccessError) -> ArraySlice<UInt8> {
+    ) async throws -> ArraySlice<UInt8> {
         let request = try location.request(covering: wanted)
         let (frames, tier) = try await self.blocks.frames(request, from: source, on: self.loop)
         self.tier = tier
@@ -220,20 +217,17 @@ package final class ObjectReader {
     /// caller may be waiting for one of them.
     private func block(
         _ location: BlockCursor.Location, _ source: any ChunkSource
-    ) async throws(AccessError) -> CachedBlock {
+    ) async throws -> CachedBlock {
         let (blocks, loop) = (self.blocks, self.loop)
         if let block = blocks.memory.cachedBlock(location.key) { return block }
         let ahead = self.ahead.tasks
         let began = loop.now
-        let result: Result<CachedBlock, AccessError> = await withTaskCancellationHandler {
-            do throws(AccessError) {
-                return .success(try await blocks.block(location, from: source, on: loop))
-            } catch { return .failure(error) }
+        defer { self.ahead.waited(loop.now - began, for: location.range) }
+        return try await withTaskCancellationHandler {
+            try await blocks.block(location, from: source, on: loop)
         } onCancel: {
             for task in ahead { task.cancel() }
         }
-        self.ahead.waited(loop.now - began, for: location.range)
-        return try result.get()
     }
 
     /// Starts prefetching the next blocks of the range, as far as the window and the budget allow.

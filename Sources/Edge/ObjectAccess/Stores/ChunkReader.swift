@@ -43,13 +43,13 @@ final class ChunkReader: Sendable {
     /// - Parameter slot: The slot of the chunk's bucket.
     func read(
         _ wanted: FrameRequest, in slot: Slot, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> VerifiedFrames {
+    ) async throws -> VerifiedFrames {
         let key = ChunkKey(slot: slot, name: wanted.chunk.name)
         let copies = self.rankedCopies(of: wanted.chunk)
-        do throws(AccessError) {
+        do {
             return try await self.read(wanted, key, from: copies, on: loop, deadline: deadline)
         } catch {
-            guard case .unreadable = error else { throw error }
+            guard case AccessError.unreadable = error else { throw error }
             let others = await self.holders(of: key, deadline: deadline)
                 .filter { !copies.contains($0) }
             guard !others.isEmpty else { throw error }
@@ -71,7 +71,7 @@ final class ChunkReader: Sendable {
     private func read(
         _ wanted: FrameRequest, _ key: ChunkKey, from copies: [NodeID], on loop: any EventLoop,
         deadline: Instant
-    ) async throws(AccessError) -> VerifiedFrames {
+    ) async throws -> VerifiedFrames {
         let chunk = wanted.chunk
         var read = ChunkRead(wanted.frames, copies: copies)
         var assembly = FrameAssembly(wanted)
@@ -137,7 +137,7 @@ final class ChunkReader: Sendable {
     /// Throws unless every frame has arrived. Updates the latency of stores that haven't responded.
     private func conclude(
         _ read: ChunkRead, of name: ChunkName, _ asked: [(ask: ChunkRead.Request, at: Instant)]
-    ) throws(AccessError) {
+    ) throws {
         switch read.outcome {
         case .complete:
             let now = self.environment.now
@@ -145,10 +145,10 @@ final class ChunkReader: Sendable {
                 self.scores.outpaced(ask.node, after: now - began, at: now)
             }
         case .undecided:
-            throw .unavailable("the read of chunk \(name) was cancelled")
+            throw AccessError.unavailable("the read of chunk \(name) was cancelled")
         case .unreadable(let errors):
             let reasons = errors.sorted { $0.key < $1.key }.map { "node \($0): \($1)" }
-            throw .unreadable(
+            throw AccessError.unreadable(
                 "no copy of chunk \(name) can be read: " + reasons.joined(separator: "; "))
         }
     }

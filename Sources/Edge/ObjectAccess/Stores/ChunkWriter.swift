@@ -56,7 +56,7 @@ package final class ChunkWriter: Sendable {
     /// all of them. `placedBy` is the layout version, or `.none` if a home has no copy yet.
     func write(
         _ chunk: SealedChunk, slot: Slot, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> (reference: ChunkReference, placedBy: LayoutVersion) {
+    ) async throws -> (reference: ChunkReference, placedBy: LayoutVersion) {
         let put = PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames)
         let stored = try await self.store(put, chunk.sealed, on: loop, deadline: deadline)
         let reference = ChunkReference(
@@ -69,7 +69,7 @@ package final class ChunkWriter: Sendable {
     /// Like `write`, for a chunk of which only the sealed frames are known.
     package func store(
         _ chunk: PutChunkRequest, _ sealed: [[UInt8]], on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> (holders: [NodeID], placedBy: LayoutVersion) {
+    ) async throws -> (holders: [NodeID], placedBy: LayoutVersion) {
         let (layout, partition, set) = try self.place(chunk)
         let homes = layout.homes(of: partition)
         let scores = self.scores(of: chunk)
@@ -119,10 +119,10 @@ package final class ChunkWriter: Sendable {
             return (holders, isAtHome ? layout.version : .none)
         case .diskFull:
             self.counters.refusedFull.add()
-            throw .diskFull("too few stores have free space for a chunk: \(reason)")
+            throw AccessError.diskFull("too few stores have free space for a chunk: \(reason)")
         case .unavailable, .undecided:
             if holders.count >= layout.minCopies { return (holders.sorted(), .none) }
-            throw .unavailable("too few stores accepted a chunk: \(reason)")
+            throw AccessError.unavailable("too few stores accepted a chunk: \(reason)")
         }
     }
 
@@ -140,20 +140,19 @@ package final class ChunkWriter: Sendable {
     }
 
     /// Chooses a chunk's stores. Fails early if they are too few, or nothing could be committed.
-    private func place(
-        _ chunk: PutChunkRequest
-    ) throws(AccessError) -> (Layout, Partition, WriteSet) {
+    private func place(_ chunk: PutChunkRequest) throws -> (Layout, Partition, WriteSet) {
         guard let layout = self.cluster.layout else {
-            throw .unavailable("this node has not loaded the layout yet")
+            throw AccessError.unavailable("this node has not loaded the layout yet")
         }
         if let group = self.cluster.group(owning: chunk.slot), self.cluster.isCutOff(from: group) {
-            throw .unavailable("cannot reach a leader of group \(group)")
+            throw AccessError.unavailable("cannot reach a leader of group \(group)")
         }
         let partition = chunk.name.partition(partitionBits: layout.partitionBits)
         switch layout.chooseWriteSet(for: partition, isLive: self.cluster.isLive) {
         case .write(let set): return (layout, partition, set)
         case .refused(let live, let needed):
-            throw .unavailable("only \(live) stores are reachable; \(needed) are required")
+            throw AccessError.unavailable(
+                "only \(live) stores are reachable; \(needed) are required")
         }
     }
 

@@ -108,23 +108,25 @@ struct BodyDigests: Sendable {
     }
 
     /// Returns the digests, or throws if the body does not match `stated`.
-    func finish(_ stated: DeclaredBody) throws(AccessError) -> Finished {
-        if let size = stated.sizeBytes, size != self.sizeBytes { throw .bodyIncomplete }
+    func finish(_ stated: DeclaredBody) throws -> Finished {
+        if let size = stated.sizeBytes, size != self.sizeBytes { throw AccessError.bodyIncomplete }
         let (md5, sha256) = self.whole.finish()
-        if let wanted = stated.sha256, wanted != sha256 { throw .bodyMismatch(.sha256) }
-        if let wanted = stated.md5, wanted != md5 { throw .bodyMismatch(.md5) }
+        if let wanted = stated.sha256, wanted != sha256 { throw AccessError.bodyMismatch(.sha256) }
+        if let wanted = stated.md5, wanted != md5 { throw AccessError.bodyMismatch(.md5) }
         var checksums: [ObjectChecksum] = []
         if self.wantsCRC32 {
             let crc32 = Self.bigEndian(self.crc32)
-            guard stated.crc32 ?? crc32 == crc32 else { throw .bodyMismatch(.crc32) }
+            guard stated.crc32 ?? crc32 == crc32 else { throw AccessError.bodyMismatch(.crc32) }
             checksums.append(ObjectChecksum(algorithm: .crc32, value: crc32))
         }
         if let wanted = stated.crc32c {
-            guard wanted == Self.bigEndian(self.crc32c) else { throw .bodyMismatch(.crc32c) }
+            guard wanted == Self.bigEndian(self.crc32c) else {
+                throw AccessError.bodyMismatch(.crc32c)
+            }
             checksums.append(ObjectChecksum(algorithm: .crc32c, value: wanted))
         }
         guard let tag = ObjectETag(Hex.encode(md5)) else {
-            throw .broken("a hexadecimal digest is not a valid ETag")
+            throw AccessError.broken("a hexadecimal digest is not a valid ETag")
         }
         return Finished(
             sha256: sha256, etag: tag, checksums: checksums,

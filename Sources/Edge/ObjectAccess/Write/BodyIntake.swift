@@ -50,7 +50,7 @@ struct BodyIntake {
     /// - Parameter deadline: When to stop waiting for memory.
     mutating func nextChunk(
         from source: any BodySource, waitingUntil deadline: Instant
-    ) async throws(AccessError) -> Arrived {
+    ) async throws -> Arrived {
         var draft = ChunkDraft()
         let first = min(Self.firstBytes, self.bytesLeft(in: draft))
         guard first > 0 else {
@@ -61,10 +61,10 @@ struct BodyIntake {
             let ticket = await self.writer.budget.take(first, on: self.loop, by: deadline)
         else {
             self.writer.counters.uploadsRefusedForMemory.add()
-            throw .overloaded
+            throw AccessError.overloaded
         }
         draft.grow(by: first)
-        do throws(AccessError) {
+        do {
             let isLast = try await self.fill(&draft, under: ticket, from: source)
             let plainBytes = draft.plainBytes
             if plainBytes == 0 { self.writer.budget.release(ticket) }
@@ -87,7 +87,7 @@ struct BodyIntake {
     /// Reads until the chunk ends, and returns whether the body has ended too.
     private mutating func fill(
         _ draft: inout ChunkDraft, under ticket: ByteBudget.Ticket, from source: any BodySource
-    ) async throws(AccessError) -> Bool {
+    ) async throws -> Bool {
         let begun = self.loop.now
         var stepBegun = begun
         var step = Self.firstBytes
@@ -106,16 +106,13 @@ struct BodyIntake {
                 }
                 draft.grow(by: growth)
             }
-            let count: Int
-            do throws(BodyError) { count = try await draft.read(from: source) } catch {
-                throw .source(error)
-            }
+            let count = try await draft.read(from: source)
             if count == 0 { return true }
             self.receivedBytes += UInt64(count)
             if self.receivedBytes > self.writer.settings.maxBodyBytes {
-                throw .bodyTooLarge(limitBytes: self.writer.settings.maxBodyBytes)
+                throw AccessError.bodyTooLarge(limitBytes: self.writer.settings.maxBodyBytes)
             }
-            if self.receivedBytes > self.quotaBytes { throw .quotaExceeded }
+            if self.receivedBytes > self.quotaBytes { throw AccessError.quotaExceeded }
             if self.writer.budget.hasWaiters, draft.plainBytes >= Self.firstBytes,
                 self.loop.now - begun >= Self.quickFill, self.bytesLeft(in: draft) > 0
             {
@@ -126,19 +123,15 @@ struct BodyIntake {
     }
 
     /// Returns whether the body has reached its stated length at the end of a full chunk.
-    private func hasEnded(_ source: any BodySource) async throws(AccessError) -> Bool {
+    private func hasEnded(_ source: any BodySource) async throws -> Bool {
         guard let stated = self.stated.sizeBytes, stated == self.receivedBytes else { return false }
         try await self.expectEnd(of: source)
         return true
     }
 
     /// Throws if the body continues past its stated length.
-    private func expectEnd(of source: any BodySource) async throws(AccessError) {
-        let more: [UInt8]
-        do throws(BodyError) { more = try await source.next(upTo: 1) } catch {
-            throw .source(error)
-        }
-        guard more.isEmpty else { throw .bodyIncomplete }
+    private func expectEnd(of source: any BodySource) async throws {
+        guard try await source.next(upTo: 1).isEmpty else { throw AccessError.bodyIncomplete }
     }
 }
 

@@ -40,7 +40,7 @@ struct BodyUpload {
     /// - Parameter deadline: When to stop waiting for the first memory.
     mutating func run(
         _ source: any BodySource, waitingUntil deadline: Instant
-    ) async throws(AccessError) -> (WrittenBody.Content, BodyDigests.Finished) {
+    ) async throws -> (WrittenBody.Content, BodyDigests.Finished) {
         if !self.destination.chunks.isEmpty {
             self.statedChunks = try await DeclaredChunks(
                 self.destination.chunks, in: self.bucket, self.writer.metadata, deadline: deadline)
@@ -58,7 +58,7 @@ struct BodyUpload {
                 ? BodyRow.inline(self.writer.sealInline(bytes, for: self.bucket)) : .chunks([])
             return (.row(row), finished)
         }
-        do throws(AccessError) {
+        do {
             try await self.sendChunks(first, source)
             let finished = try self.finish()
             return (try await self.content(), finished)
@@ -70,7 +70,7 @@ struct BodyUpload {
 
     private mutating func nextChunk(
         from source: any BodySource, waitingUntil deadline: Instant
-    ) async throws(AccessError) -> BodyIntake.Arrived {
+    ) async throws -> BodyIntake.Arrived {
         self.intake.chunkBytes =
             self.statedChunks?.remainingBytes
             ?? min(self.writer.settings.chunkBytes, self.digests.bytesToEndOfBlock)
@@ -78,32 +78,34 @@ struct BodyUpload {
     }
 
     /// Returns the body's digests, or throws if it doesn't match what the client stated.
-    private mutating func finish() throws(AccessError) -> BodyDigests.Finished {
-        guard self.statedChunks?.isComplete ?? true else { throw .bodyIncomplete }
+    private mutating func finish() throws -> BodyDigests.Finished {
+        guard self.statedChunks?.isComplete ?? true else { throw AccessError.bodyIncomplete }
         return try self.digests.finish(self.stated)
     }
 
     // MARK: Chunks
 
-    private typealias Sent = Result<(position: Int, StoredChunk), AccessError>
+    private typealias Sent = (position: Int, StoredChunk)
 
     private mutating func sendChunks(
         _ first: BodyIntake.Arrived, _ source: any BodySource
-    ) async throws(AccessError) {
-        var failure: AccessError?
+    ) async throws {
+        var failure: (any Error)?
         // A chunk that is read but not yet sealed. It still holds its reservation.
         var waiting: BodyIntake.Arrived? = first
         var position = 0
-        await withTaskGroup(of: Sent.self) { group in
+        await withThrowingTaskGroup(of: Sent.self) { group in
             var inFlight = 0
             while failure == nil, let arrived = waiting {
-                if inFlight == self.writer.settings.chunksInFlight, let sent = await group.next() {
+                if inFlight == self.writer.settings.chunksInFlight,
+                    let sent = await group.nextResult()
+                {
                     inFlight -= 1
                     self.take(sent, &failure)
                     continue
                 }
                 waiting = nil
-                do throws(AccessError) {
+                do {
                     try await self.writeFullRow(before: arrived)
                     let (writer, loop) = (self.writer, self.loop)
                     let slot = self.bucket.bucket.name.slot
@@ -115,12 +117,10 @@ struct BodyUpload {
                     case .sealed(let sealed, let fingerprint):
                         group.addTask {
                             defer { writer.budget.release(arrived.ticket) }
-                            do throws(AccessError) {
-                                let chunk = try await writer.store(
-                                    sealed, fingerprint, in: slot, on: loop,
-                                    deadline: writer.callDeadline)
-                                return .success((current, chunk.ending(block)))
-                            } catch { return .failure(error) }
+                            let chunk = try await writer.store(
+                                sealed, fingerprint, in: slot, on: loop,
+                                deadline: writer.callDeadline)
+                            return (current, chunk.ending(block))
                         }
                         inFlight += 1
                     case .known(let chunk):
@@ -138,13 +138,13 @@ struct BodyUpload {
             }
             if let waiting { self.writer.budget.release(waiting.ticket) }
             if failure != nil { group.cancelAll() }
-            while let sent = await group.next() { self.take(sent, &failure) }
+            while let sent = await group.nextResult() { self.take(sent, &failure) }
         }
         if let failure { throw failure }
         invariant(self.chunks.count == position, "a successful upload has stored every chunk")
     }
 
-    private mutating func take(_ sent: Sent, _ failure: inout AccessError?) {
+    private mutating func take(_ sent: Result<Sent, any Error>, _ failure: inout (any Error)?) {
         switch sent {
         case .success(let (position, chunk)): self.chunks.stored(chunk, at: position)
         case .failure(let error): failure = failure ?? error
@@ -159,10 +159,8 @@ struct BodyUpload {
 
     /// Updates the digests and seals the chunk, unless the bucket already has it. Releases the
     /// chunk's reservation on failure.
-    private mutating func digest(
-        _ arrived: BodyIntake.Arrived
-    ) async throws(AccessError) -> Digested {
-        do throws(AccessError) {
+    private mutating func digest(_ arrived: BodyIntake.Arrived) async throws -> Digested {
+        do {
             let stated = self.statedChunks?.arrived(arrived.plainBytes)
             if let known = stated?.known {
                 try await self.feed(arrived, stated)
@@ -182,7 +180,7 @@ struct BodyUpload {
     /// Hashes and verifies a deduplicated chunk without storing it.
     private mutating func feed(
         _ arrived: BodyIntake.Arrived, _ stated: DeclaredChunks.Arrival?
-    ) async throws(AccessError) {
+    ) async throws {
         let (draft, before) = (arrived.draft, self.digests)
         let (digest, after) = await self.writer.environment.blocking(.compute) {
             () -> (SHA256Digest?, BodyDigests) in
@@ -197,7 +195,7 @@ struct BodyUpload {
     /// Seals a chunk off the event loop, because that takes milliseconds.
     private mutating func seal(
         _ arrived: BodyIntake.Arrived, _ stated: DeclaredChunks.Arrival?
-    ) async throws(AccessError) -> SealedChunk {
+    ) async throws -> SealedChunk {
         let name = self.writer.cluster.makeChunkName()
         let (draft, key, before) = (arrived.draft, self.bucket.key, self.digests)
         let isCompressing = self.writer.settings.isCompressing
@@ -218,28 +216,26 @@ struct BodyUpload {
 
     private mutating func advance(
         on chunk: SHA256Digest?, _ body: BodyDigests, isStated: Bool
-    ) throws(AccessError) {
+    ) throws {
         self.digests = body
         guard isStated else { return }
-        guard let chunk else { throw .bodyMismatch(.chunk) }
+        guard let chunk else { throw AccessError.bodyMismatch(.chunk) }
         self.statedChunks?.digest = chunk
     }
 
     // MARK: Rows
 
     /// Commits a row if it is full or has timed out. More of the body follows.
-    private mutating func writeFullRow(
-        before arrived: BodyIntake.Arrived
-    ) async throws(AccessError) {
+    private mutating func writeFullRow(before arrived: BodyIntake.Arrived) async throws {
         let bound = self.loop.now - self.writer.settings.rowTimeout
         guard let row = self.chunks.takeRow(waitingSince: bound) else { return }
-        do throws(AccessError) { try await self.write(row) } catch {
+        do { try await self.write(row) } catch {
             self.writer.budget.release(arrived.ticket)
             throw error
         }
     }
 
-    private mutating func write(_ row: [StoredChunk]) async throws(AccessError) {
+    private mutating func write(_ row: [StoredChunk]) async throws {
         try self.checkAge(row)
         var rows: ImplicitUpload
         if let opened = self.rows {
@@ -253,22 +249,22 @@ struct BodyUpload {
     }
 
     /// Commits the remaining rows of a large body, once all chunks are stored.
-    private mutating func content() async throws(AccessError) -> WrittenBody.Content {
+    private mutating func content() async throws -> WrittenBody.Content {
         if self.rows == nil, self.chunks.fitsOneRow, let row = self.chunks.takeRow() {
             try self.checkAge(row)
             return .row(.chunks(row))
         }
         while let row = self.chunks.takeRow() { try await self.write(row) }
-        guard let rows = self.rows else { throw .broken("a chunked body has no chunks") }
+        guard let rows = self.rows else { throw AccessError.broken("a chunked body has no chunks") }
         return .upload(rows)
     }
 
     /// Throws if a chunk has been uncommitted for so long that stores may delete it as an orphan.
-    private func checkAge(_ row: [StoredChunk]) throws(AccessError) {
+    private func checkAge(_ row: [StoredChunk]) throws {
         let bound = self.loop.now - self.writer.settings.uploadLifetime
         guard row.allSatisfy({ $0.since > bound }) else {
             self.writer.counters.uploadsOverdue.add()
-            throw .unavailable("the upload took too long to commit")
+            throw AccessError.unavailable("the upload took too long to commit")
         }
     }
 }

@@ -6,9 +6,7 @@ import Telemetry
 /// Implicit uploads, for bodies with more chunks than fit in one row.
 extension BodyWriter {
     /// Opens an implicit upload for a body.
-    func openImplicitUpload(for destination: BodyDestination) async throws(AccessError)
-        -> ImplicitUpload
-    {
+    func openImplicitUpload(for destination: BodyDestination) async throws -> ImplicitUpload {
         let bucket = destination.bucket.bucket
         let open = OpenUpload(
             bucket: bucket.name, key: destination.key, sealedFor: bucket.version,
@@ -21,10 +19,10 @@ extension BodyWriter {
     /// Opens an implicit or a multipart upload.
     func openUpload(
         _ open: OpenUpload, of bucket: OpenBucket, deadline: Instant
-    ) async throws(AccessError) -> UploadID {
+    ) async throws -> UploadID {
         switch try await self.metadata.submit(open, deadline: deadline) {
         case .uploadOpened(let id): return id
-        case .noSuchBucket: throw .noSuchBucket(open.bucket)
+        case .noSuchBucket: throw AccessError.noSuchBucket(open.bucket)
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
         }
     }
@@ -38,25 +36,20 @@ extension BodyWriter {
     /// - Parameter read: Returns what the command stored, or throws if it was refused.
     package func submit<C: Command, Stored>(
         _ command: C, referencing upload: ImplicitUpload, on loop: any EventLoop, deadline: Instant,
-        read: (C.Outcome) throws(AccessError) -> Stored
-    ) async throws(AccessError) -> Stored {
+        read: (C.Outcome) throws -> Stored
+    ) async throws -> Stored {
         let outcome: C.Outcome
-        do throws(AccessError) {
+        do {
             outcome = try await self.metadata.submit(command, deadline: deadline)
         } catch {
             switch error {
-            case .diskFull, .unavailable, .overloaded, .forbidden: self.abandon(upload, on: loop)
-            case .outcomeUnknown, .broken, .noSuchBucket, .noSuchKey, .noSuchVersion,
-                .isDeleteMarker, .noSuchUpload,
-                .bucketNotEmpty, .bucketTaken, .preconditionFailed, .unusablePath,
-                .encodedContent, .locked, .upgradeRequired,
-                .bodyMismatch,
-                .bodyIncomplete, .bodyTooLarge, .source, .unreadable, .quotaExceeded:
-                break
+            case AccessError.diskFull, AccessError.unavailable, AccessError.forbidden:
+                self.abandon(upload, on: loop)
+            default: break
             }
             throw error
         }
-        do throws(AccessError) { return try read(outcome) } catch {
+        do { return try read(outcome) } catch {
             self.abandon(upload, on: loop)
             throw error
         }
@@ -67,7 +60,7 @@ extension BodyWriter {
     package func abandon(_ upload: ImplicitUpload, on loop: any EventLoop) {
         self.counters.longBodiesAbandoned.add()
         _ = loop.spawn {
-            do throws(AccessError) {
+            do {
                 // Without the lease, which may be why the body failed.
                 _ = try await Metadata(cluster: self.cluster).submit(
                     AbortUpload(upload: upload.name), deadline: self.callDeadline)

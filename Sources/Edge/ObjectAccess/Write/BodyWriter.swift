@@ -52,9 +52,9 @@ package struct BodyWriter: Sendable {
 
     /// Throws `.bodyTooLarge` if the stated size exceeds the limit, so that the client is refused
     /// before it sends the body.
-    package func checkSize(_ stated: DeclaredBody) throws(AccessError) {
+    package func checkSize(_ stated: DeclaredBody) throws {
         if let stated = stated.sizeBytes, stated > self.settings.maxBodyBytes {
-            throw .bodyTooLarge(limitBytes: self.settings.maxBodyBytes)
+            throw AccessError.bodyTooLarge(limitBytes: self.settings.maxBodyBytes)
         }
     }
 
@@ -65,7 +65,7 @@ package struct BodyWriter: Sendable {
     package func write(
         _ source: any BodySource, _ stated: DeclaredBody, for destination: BodyDestination,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> WrittenBody {
+    ) async throws -> WrittenBody {
         var upload = BodyUpload(self, destination, stated, on: loop)
         let (content, digests) = try await upload.run(source, waitingUntil: deadline)
         return WrittenBody(
@@ -79,7 +79,7 @@ package struct BodyWriter: Sendable {
     /// Stores each array as a chunk of its own. As with a body, a command must then reference them.
     package func write(
         chunks: [[UInt8]], in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> ObjectContent {
+    ) async throws -> ObjectContent {
         var stored: [StoredChunk] = []
         for plain in chunks {
             stored.append(
@@ -110,7 +110,7 @@ package struct BodyWriter: Sendable {
     package func submit<C: Command>(
         referencing row: BodyRow, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant,
         _ command: (ObjectContent) -> C
-    ) async throws(AccessError) -> C.Outcome where C.Outcome: ChunkCommitOutcome {
+    ) async throws -> C.Outcome where C.Outcome: ChunkCommitOutcome {
         var chunks: [StoredChunk]
         switch row {
         case .inline(let content):
@@ -144,14 +144,14 @@ package struct BodyWriter: Sendable {
     /// Reads a chunk and stores its content under a new name.
     private func storeAgain(
         _ chunk: StoredChunk, of bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> StoredChunk {
+    ) async throws -> StoredChunk {
         let size = Int(chunk.reference.plainLength)
         let oldKey = FrameSealing.key(of: chunk.reference.name, bucketKey: bucket.key)
         guard let layout = SealedLayout(plainBytes: size),
             let request = FrameRequest(0..<layout.frameCount, of: chunk.reference, key: oldKey)
-        else { throw .broken("chunk \(chunk.reference.name) is empty") }
+        else { throw AccessError.broken("chunk \(chunk.reference.name) is empty") }
         guard let ticket = await self.budget.take(size, on: loop, by: deadline) else {
-            throw .overloaded
+            throw AccessError.overloaded
         }
         defer { self.budget.release(ticket) }
         let slot = bucket.bucket.name.slot
@@ -165,7 +165,7 @@ package struct BodyWriter: Sendable {
     private func store(
         plain: [UInt8], _ fingerprint: ChunkFingerprint?, in bucket: OpenBucket,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> StoredChunk {
+    ) async throws -> StoredChunk {
         let name = self.cluster.makeChunkName()
         let (key, isCompressing) = (bucket.key, self.settings.isCompressing)
         let sealed = await self.environment.blocking(.compute) {
@@ -182,7 +182,7 @@ package struct BodyWriter: Sendable {
     func store(
         _ chunk: SealedChunk, _ fingerprint: ChunkFingerprint?, in slot: Slot,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> StoredChunk {
+    ) async throws -> StoredChunk {
         let (since, sealed) = (loop.now, self.cluster.clock.time)
         let (reference, layout) = try await self.chunkWriter.write(
             chunk, slot: slot, on: loop, deadline: deadline)

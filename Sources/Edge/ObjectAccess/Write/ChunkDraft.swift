@@ -93,7 +93,7 @@ package struct ChunkDraft: Sendable {
     ///
     /// - Precondition: The draft is not full.
     /// - Throws: The source's `BodyError`.
-    package mutating func read(from source: any BodySource) async throws(BodyError) -> Int {
+    package mutating func read(from source: any BodySource) async throws -> Int {
         invariant(!self.isFull, "a draft has free capacity before a read")
         let count = try await source.read(into: &self.current, at: self.nextPart)
         self.took(count)

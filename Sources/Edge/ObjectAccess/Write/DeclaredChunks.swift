@@ -51,11 +51,11 @@ struct DeclaredChunks: Sendable {
     /// Looks up which of the chunks the bucket already has.
     init(
         _ chunks: [DeclaredChunk], in bucket: OpenBucket, _ metadata: Metadata, deadline: Instant
-    ) async throws(AccessError) {
+    ) async throws {
         var fingerprints: [ChunkFingerprint] = []
         for chunk in chunks {
             guard let fingerprint = bucket.key.fingerprint(ofChunk: chunk.sha256) else {
-                throw .broken("an HMAC is not a valid fingerprint")
+                throw AccessError.broken("an HMAC is not a valid fingerprint")
             }
             fingerprints.append(fingerprint)
         }
@@ -67,7 +67,9 @@ struct DeclaredChunks: Sendable {
             let query = DeduplicatedChunksQuery(page, in: bucket.bucket.name)
             guard case .found(let found) = try await metadata.query(query, deadline: deadline),
                 found.chunks.count == page.count
-            else { throw .broken("the fingerprint lookup returned an incomplete answer") }
+            else {
+                throw AccessError.broken("the fingerprint lookup returned an incomplete answer")
+            }
             for (fingerprint, chunk) in zip(page, found.chunks) { known[fingerprint] = chunk }
         }
         self.chunks = chunks

@@ -14,9 +14,9 @@ package struct ImplicitUpload: Sendable {
 
     /// The placeholder ETag of every part, which clients never see.
     private static var tag: ObjectETag {
-        get throws(AccessError) {
+        get throws {
             guard let tag = ObjectETag("implicit") else {
-                throw .broken("the placeholder is not a valid ETag")
+                throw AccessError.broken("the placeholder is not a valid ETag")
             }
             return tag
         }
@@ -31,10 +31,10 @@ package struct ImplicitUpload: Sendable {
     mutating func write(
         _ row: [StoredChunk], of bucket: OpenBucket, through writer: BodyWriter,
         on loop: any EventLoop
-    ) async throws(AccessError) {
+    ) async throws {
         let size = row.reduce(0) { $0 + UInt64($1.reference.plainLength) }
         guard let number = self.next, self.parts.append(number, sizeBytes: size) else {
-            throw .bodyTooLarge(limitBytes: self.parts.sizeBytes)
+            throw AccessError.bodyTooLarge(limitBytes: self.parts.sizeBytes)
         }
         self.next = number.next
         let (name, tag) = (self.name, try Self.tag)
@@ -46,13 +46,13 @@ package struct ImplicitUpload: Sendable {
         }
         switch outcome {
         case .partStored(let revision, _): self.revision = revision
-        case .noSuchBucket: throw .noSuchBucket(self.name.bucket)
-        case .quotaExceeded: throw .quotaExceeded
+        case .noSuchBucket: throw AccessError.noSuchBucket(self.name.bucket)
+        case .quotaExceeded: throw AccessError.quotaExceeded
         case .chunkMarkedForDeletion: throw writer.lateCommit()
         case .noSuchUpload, .bucketReplaced:
-            throw .unavailable("the implicit upload was aborted during the request")
+            throw AccessError.unavailable("the implicit upload was aborted during the request")
         case .uploadChanged, .malformed:
-            throw .broken("the implicit upload rejected a row of chunks")
+            throw AccessError.broken("the implicit upload rejected a row of chunks")
         }
         writer.counters.rowsWritten.add()
     }

@@ -41,7 +41,7 @@ extension ObjectAccess {
     package func copy(
         _ head: ObjectHead, of source: ObjectKey, to target: ObjectName, _ options: CopyOptions,
         deadline: Instant
-    ) async throws(AccessError) -> CompletedObject? {
+    ) async throws -> CompletedObject? {
         let copy = CopyObject(
             bucket: target.bucket, source: source, version: head.version, key: target.key,
             attributes: options.attributes, precondition: options.precondition)
@@ -52,10 +52,10 @@ extension ObjectAccess {
                 version: version, modified: modified, etag: head.etag, checksums: head.checksums,
                 sizeBytes: head.size)
         case .sourceChanged: return nil
-        case .quotaExceeded: throw .quotaExceeded
-        case .preconditionFailed: throw .preconditionFailed
-        case .noSuchKey: throw .noSuchKey
-        case .noSuchBucket: throw .noSuchBucket(target.bucket)
+        case .quotaExceeded: throw AccessError.quotaExceeded
+        case .preconditionFailed: throw AccessError.preconditionFailed
+        case .noSuchKey: throw AccessError.noSuchKey
+        case .noSuchBucket: throw AccessError.noSuchBucket(target.bucket)
         }
     }
 }
@@ -71,14 +71,13 @@ extension ObjectStore {
     /// copy keeps the ETag and checksums. Buckets have different keys, so a copy between them reads
     /// and stores the data again.
     ///
-    /// - Parameter check: Returns a refusal if the source version must not be copied, or `nil`. It
-    ///   is called once per attempt.
+    /// - Parameter check: Throws if the source version must not be copied. Each attempt calls it.
     /// - Throws: The errors of `read` for the source, and those of `put` for the target.
-    package func copy<Refusal: Error>(
+    package func copy(
         _ source: CopySource, in origin: (any ObjectStore)? = nil, to target: ObjectName,
         _ options: CopyOptions,
-        on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
-    ) async throws(AccessError) -> Result<CompletedObject, Refusal> {
+        on loop: any EventLoop, deadline: Instant, check: (ObjectHead) throws -> Void
+    ) async throws -> CompletedObject {
         guard source.name.bucket == target.bucket else {
             return try await self.copyAcrossBuckets(
                 source, in: origin ?? self, to: target, options, on: loop, deadline: deadline,
@@ -87,65 +86,55 @@ extension ObjectStore {
         for _ in 0..<Self.maxCopyAttempts {
             let head = try await self.head(
                 source.hashed, version: source.version, age: .current, deadline: deadline)
-            if let refusal = check(head) { return .failure(refusal) }
+            try check(head)
             let copy = try await self.copy(
                 head, of: source.name.key, to: target, options, deadline: deadline)
-            if let copy { return .success(copy) }
+            if let copy { return copy }
         }
-        throw .unavailable("the source changed during every attempt to copy it")
+        throw AccessError.unavailable("the source changed during every attempt to copy it")
     }
 
     /// Copies between buckets by streaming the data through this node, within its upload budget.
-    private func copyAcrossBuckets<Refusal: Error>(
+    private func copyAcrossBuckets(
         _ source: CopySource, in origin: any ObjectStore, to target: ObjectName,
         _ options: CopyOptions,
-        on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
-    ) async throws(AccessError) -> Result<CompletedObject, Refusal> {
+        on loop: any EventLoop, deadline: Instant, check: (ObjectHead) throws -> Void
+    ) async throws -> CompletedObject {
         let reader = try await origin.read(
             source.hashed, version: source.version, age: .current, on: loop, deadline: deadline)
-        if let refusal = check(reader.head) { return .failure(refusal) }
+        try check(reader.head)
         let body = ObjectBody(reader)
         var put = PutOptions()
         put.attributes = options.attributes ?? reader.head.attributes
         put.precondition = options.precondition
         put.stated.sizeBytes = reader.head.size
         put.stated.sha256 = reader.head.sha256
-        do throws(AccessError) {
-            let stored = try await self.put(
-                target.key, in: target.bucket, body, put, on: loop, deadline: deadline)
-            return .success(
-                CompletedObject(
-                    version: stored.version, modified: stored.modified,
-                    etag: stored.etag, checksums: stored.checksums,
-                    sizeBytes: stored.sizeBytes))
-        } catch { throw body.error ?? error }
+        let stored = try await self.put(
+            target.key, in: target.bucket, body, put, on: loop, deadline: deadline)
+        return CompletedObject(
+            version: stored.version, modified: stored.modified,
+            etag: stored.etag, checksums: stored.checksums,
+            sizeBytes: stored.sizeBytes)
     }
 
     /// Copies a range of an object into a part of an upload, by reading and storing it again.
     ///
-    /// - Parameter choose: Returns the byte range to copy from the source version, or a refusal.
+    /// - Parameter choose: Returns the byte range to copy from the source version.
     /// - Throws: The errors of `read` for the source, and those of `putPart` for the target.
-    package func copyPart<Refusal: Error>(
+    package func copyPart(
         _ number: PartNumber, of id: UploadID, of target: ObjectName, from source: CopySource,
         in origin: (any ObjectStore)? = nil, on loop: any EventLoop, deadline: Instant,
-        choose: (ObjectHead) -> Result<Range<UInt64>, Refusal>
-    ) async throws(AccessError) -> Result<StoredPart, Refusal> {
+        choose: (ObjectHead) throws -> Range<UInt64>
+    ) async throws -> StoredPart {
         let reader = try await (origin ?? self).read(
             source.hashed, version: source.version, age: .current, on: loop, deadline: deadline)
-        let range: Range<UInt64>
-        switch choose(reader.head) {
-        case .success(let chosen): range = chosen
-        case .failure(let refusal): return .failure(refusal)
-        }
+        let range = try choose(reader.head)
         reader.restrict(to: range)
         let body = ObjectBody(reader)
         var options = PutOptions()
         options.stated.sizeBytes = UInt64(range.count)
-        do throws(AccessError) {
-            return .success(
-                try await self.putPart(
-                    number, of: id, of: target, body, options, on: loop, deadline: deadline))
-        } catch { throw body.error ?? error }
+        return try await self.putPart(
+            number, of: id, of: target, body, options, on: loop, deadline: deadline)
     }
 }
 
@@ -154,21 +143,14 @@ package final class ObjectBody: BodySource {
     private let reader: ObjectReader
     private let isWhole: Bool
     private var rest: ArraySlice<UInt8> = []
-    /// The error that ended the read, which a `BodyError` can't express.
-    package private(set) var error: AccessError?
 
     package init(_ reader: ObjectReader) {
         self.reader = reader
         self.isWhole = reader.remainingBytes == reader.head.size
     }
 
-    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
-        if self.rest.isEmpty {
-            do throws(AccessError) { self.rest = try await self.reader.next() ?? [] } catch {
-                self.error = error
-                throw .truncated
-            }
-        }
+    package func next(upTo limit: Int) async throws -> [UInt8] {
+        if self.rest.isEmpty { self.rest = try await self.reader.next() ?? [] }
         let part = self.rest.prefix(limit)
         self.rest = self.rest.dropFirst(limit)
         return Array(part)

@@ -30,13 +30,13 @@ extension ObjectAccess {
     /// enough stores and the metadata is committed. Nothing is visible before that.
     ///
     /// - Parameter loop: The caller's event loop.
-    /// - Throws: `.bodyMismatch`, `.bodyIncomplete`, `.bodyTooLarge` or `.source` for a bad body;
+    /// - Throws: `.bodyMismatch`, `.bodyIncomplete` or `.bodyTooLarge` for a bad body;
     ///   `.overloaded`, `.diskFull` or `.quotaExceeded` for lack of resources;
     ///   `.preconditionFailed` or `.noSuchKey` if the precondition fails; `.noSuchBucket`.
     package func put(
         _ key: ObjectKey, in bucket: BucketName, _ source: any BodySource,
         _ options: PutOptions, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> StoredObject {
+    ) async throws -> StoredObject {
         try self.bodies.checkSize(options.stated)
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let destination = BodyDestination(
@@ -56,7 +56,7 @@ extension ObjectAccess {
     private func commit(
         _ body: WrittenBody, _ options: PutOptions, to key: ObjectKey, in bucket: OpenBucket,
         on loop: any EventLoop
-    ) async throws(AccessError) -> StoredVersion {
+    ) async throws -> StoredVersion {
         let name = bucket.bucket.name
         switch body.content {
         case .row(let row):
@@ -77,15 +77,15 @@ extension ObjectAccess {
                 precondition: options.precondition)
             return try await self.bodies.submit(
                 complete, referencing: upload, on: loop, deadline: body.commitDeadline
-            ) { (outcome) throws(AccessError) in try self.version(storedBy: outcome, in: name) }
+            ) { outcome in try self.version(storedBy: outcome, in: name) }
         }
     }
 
     /// The MD5 of empty content.
     package static var emptyETag: ObjectETag {
-        get throws(AccessError) {
+        get throws {
             guard let tag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e") else {
-                throw .broken("a hexadecimal digest is not a valid ETag")
+                throw AccessError.broken("a hexadecimal digest is not a valid ETag")
             }
             return tag
         }
@@ -93,13 +93,13 @@ extension ObjectAccess {
 
     private func version(
         storedBy outcome: PutObject.Outcome, in bucket: OpenBucket
-    ) throws(AccessError) -> StoredVersion {
+    ) throws -> StoredVersion {
         switch outcome {
         case .stored(let version, let modified): return (version, modified)
-        case .preconditionFailed: throw .preconditionFailed
-        case .noSuchKey: throw .noSuchKey
-        case .quotaExceeded: throw .quotaExceeded
-        case .noSuchBucket: throw .noSuchBucket(bucket.bucket.name)
+        case .preconditionFailed: throw AccessError.preconditionFailed
+        case .noSuchKey: throw AccessError.noSuchKey
+        case .quotaExceeded: throw AccessError.quotaExceeded
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket.bucket.name)
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
         case .chunkMarkedForDeletion: throw self.bodies.lateCommit()
         }
@@ -108,16 +108,16 @@ extension ObjectAccess {
     /// Returns the version that completing an upload created, or throws the error for its refusal.
     func version(
         storedBy outcome: CompleteUpload.Outcome, in bucket: BucketName
-    ) throws(AccessError) -> StoredVersion {
+    ) throws -> StoredVersion {
         switch outcome {
         case .stored(let version, let modified): return (version, modified)
-        case .preconditionFailed: throw .preconditionFailed
-        case .noSuchKey: throw .noSuchKey
-        case .quotaExceeded: throw .quotaExceeded
-        case .noSuchBucket: throw .noSuchBucket(bucket)
-        case .noSuchUpload: throw .noSuchUpload
+        case .preconditionFailed: throw AccessError.preconditionFailed
+        case .noSuchKey: throw AccessError.noSuchKey
+        case .quotaExceeded: throw AccessError.quotaExceeded
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
+        case .noSuchUpload: throw AccessError.noSuchUpload
         case .uploadChanged, .uploadAlreadyCompleted:
-            throw .broken("another edge modified the implicit upload")
+            throw AccessError.broken("another edge modified the implicit upload")
         }
     }
 }

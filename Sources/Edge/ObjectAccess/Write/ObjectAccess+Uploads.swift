@@ -49,7 +49,7 @@ extension ObjectAccess {
     package func openUpload(
         of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
         checksum: UploadChecksum? = nil, deadline: Instant
-    ) async throws(AccessError) -> UploadID {
+    ) async throws -> UploadID {
         let known = try await self.buckets.open(bucket, deadline: deadline)
         let open = OpenUpload(
             bucket: bucket, key: key, sealedFor: known.bucket.version, attributes: attributes,
@@ -63,15 +63,15 @@ extension ObjectAccess {
     ///   that its record expired.
     package func upload(
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> UploadState {
+    ) async throws -> UploadState {
         let name = UploadName(bucket: bucket, id: id)
         switch try await self.metadata.query(UploadQuery(name), deadline: deadline) {
         case .found(.open(let upload, let progress)) where upload.key == key && !upload.isImplicit:
             return .open(upload, progress)
         case .found(.completed(let completed)) where completed.key == key:
             return .completed(completed)
-        case .found, .absent: throw .noSuchUpload
-        case .noSuchBucket: throw .noSuchBucket(bucket)
+        case .found, .absent: throw AccessError.noSuchUpload
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         }
     }
 
@@ -88,18 +88,18 @@ extension ObjectAccess {
         _ source: any BodySource, stated: DeclaredBody, chunks: [DeclaredChunk] = [],
         freeBytes: UInt64? = nil, on loop: any EventLoop, deadline: Instant,
         didRead: ([UInt8]?) -> Void = { _ in }
-    ) async throws(AccessError) -> StoredPart {
+    ) async throws -> StoredPart {
         try self.bodies.checkSize(stated)
         // Check before reading the body, so that the client is refused immediately.
         guard
             case .open(_, let progress) = try await self.upload(
                 id, of: key, in: bucket, deadline: deadline)
         else {
-            throw .noSuchUpload
+            throw AccessError.noSuchUpload
         }
         // The part may replace one that the upload holds.
         let quotaBytes = min(freeBytes ?? .max, .max - progress.heldBytes) + progress.heldBytes
-        guard stated.sizeBytes ?? 0 <= quotaBytes else { throw .quotaExceeded }
+        guard stated.sizeBytes ?? 0 <= quotaBytes else { throw AccessError.quotaExceeded }
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let destination = BodyDestination(
             key: key, bucket: open, allowsInline: false, chunks: chunks, quotaBytes: quotaBytes)
@@ -123,7 +123,7 @@ extension ObjectAccess {
             let source = PartSource.upload(upload.name.id, revision: upload.revision, upload.parts)
             modified = try await self.bodies.submit(
                 part(source), referencing: upload, on: loop, deadline: body.commitDeadline
-            ) { (outcome) throws(AccessError) in try self.partTime(of: outcome, in: open) }
+            ) { outcome in try self.partTime(of: outcome, in: open) }
         }
         self.counters.writes.partsPut.add()
         self.counters.writes.bytesPut.add(body.sizeBytes)
@@ -135,25 +135,23 @@ extension ObjectAccess {
     package func putPart(
         _ number: PartNumber, of id: UploadID, of object: ObjectName, _ source: any BodySource,
         _ options: PutOptions, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> StoredPart {
+    ) async throws -> StoredPart {
         try await self.putPart(
             number, of: id, of: object.key, in: object.bucket, source, stated: options.stated,
             chunks: options.statedChunks, on: loop, deadline: deadline)
     }
 
     /// Returns the time at which a part was stored, or throws the error for its refusal.
-    private func partTime(
-        of outcome: PutPart.Outcome, in bucket: OpenBucket
-    ) throws(AccessError) -> Timestamp {
+    private func partTime(of outcome: PutPart.Outcome, in bucket: OpenBucket) throws -> Timestamp {
         switch outcome {
         case .partStored(_, let modified): return modified
-        case .noSuchBucket: throw .noSuchBucket(bucket.bucket.name)
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket.bucket.name)
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
-        case .noSuchUpload: throw .noSuchUpload
-        case .quotaExceeded: throw .quotaExceeded
+        case .noSuchUpload: throw AccessError.noSuchUpload
+        case .quotaExceeded: throw AccessError.quotaExceeded
         case .chunkMarkedForDeletion: throw self.bodies.lateCommit()
         case .uploadChanged, .malformed:
-            throw .broken("another edge modified the implicit upload of a part")
+            throw AccessError.broken("another edge modified the implicit upload of a part")
         }
     }
 
@@ -163,23 +161,21 @@ extension ObjectAccess {
     package func listParts(
         of id: UploadID, in bucket: BucketName, after last: PartNumber? = nil,
         limit: Int = CatalogLimits.listPage, deadline: Instant
-    ) async throws(AccessError) -> UploadPartPage {
+    ) async throws -> UploadPartPage {
         let query = UploadPartsQuery(
             UploadName(bucket: bucket, id: id), after: last, limit: limit)
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(let page): return page
-        case .absent: throw .noSuchUpload
-        case .noSuchBucket: throw .noSuchBucket(bucket)
+        case .absent: throw AccessError.noSuchUpload
+        case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         }
     }
 
     /// Returns a page of a bucket's incomplete uploads.
-    package func listUploads(
-        _ list: ListUploads, deadline: Instant
-    ) async throws(AccessError) -> UploadPage {
+    package func listUploads(_ list: ListUploads, deadline: Instant) async throws -> UploadPage {
         switch try await self.metadata.query(UploadsQuery(list), deadline: deadline) {
         case .found(let page): return page
-        case .noSuchBucket, .absent: throw .noSuchBucket(list.bucket)
+        case .noSuchBucket, .absent: throw AccessError.noSuchBucket(list.bucket)
         }
     }
 
@@ -188,43 +184,38 @@ extension ObjectAccess {
     ///
     /// - Parameters:
     ///   - store: Commits the upload, if the bucket is not a plain one.
-    ///   - choose: Returns the parts to keep, or a refusal. It is called again if another part
+    ///   - choose: Returns the parts to keep, or throws. It is called again if another part
     ///     arrives before the commit.
     /// - Throws: `.noSuchUpload` or `.quotaExceeded`; `.preconditionFailed` or `.noSuchKey` if the
     ///   precondition fails.
-    package func completeUpload<Refusal: Error>(
+    package func completeUpload(
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName,
         through store: (any ObjectStore)? = nil, on loop: any EventLoop, deadline: Instant,
-        choose: (UploadContents) -> Result<UploadCompletion, Refusal>
-    ) async throws(AccessError) -> Result<CompletedObject, Refusal> {
+        choose: (UploadContents) throws -> UploadCompletion
+    ) async throws -> CompletedObject {
         for _ in 0..<Self.maxCompleteAttempts {
             let upload: Upload
             switch try await self.upload(id, of: key, in: bucket, deadline: deadline) {
             case .open(let opened, _): upload = opened
-            case .completed(let completed): return .success(CompletedObject(completed))
+            case .completed(let completed): return CompletedObject(completed)
             }
             let all = try await self.allParts(of: id, in: bucket, deadline: deadline)
             if all.hasChanged { continue }
             let contents = UploadContents(upload: upload, revision: all.revision, parts: all.parts)
-            let completion: UploadCompletion
-            switch choose(contents) {
-            case .success(let chosen): completion = chosen
-            case .failure(let refusal): return .failure(refusal)
-            }
-            let complete = try CompleteUpload(contents, completion, in: bucket)
+            let complete = try CompleteUpload(contents, choose(contents), in: bucket)
             let object = try await (store ?? self).commit(
                 complete, of: contents, on: loop, deadline: deadline)
             guard let object else { continue }
             self.counters.writes.uploadsCompleted.add()
-            return .success(object)
+            return object
         }
-        throw .unavailable("parts arrived during every attempt to complete the upload")
+        throw AccessError.unavailable("parts arrived during every attempt to complete the upload")
     }
 
     package func commit(
         _ complete: CompleteUpload, of contents: UploadContents, on loop: any EventLoop,
         deadline: Instant
-    ) async throws(AccessError) -> CompletedObject? {
+    ) async throws -> CompletedObject? {
         let outcome = try await self.metadata.submit(complete, deadline: deadline)
         if case .uploadChanged = outcome { return nil }
         if case .uploadAlreadyCompleted = outcome { return nil }
@@ -237,7 +228,7 @@ extension ObjectAccess {
     /// Returns all parts, the revision before they were listed, and whether one arrived meanwhile.
     package func allParts(
         of id: UploadID, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) -> (parts: [ListedPart], revision: UInt64, hasChanged: Bool) {
+    ) async throws -> (parts: [ListedPart], revision: UInt64, hasChanged: Bool) {
         var page = try await self.listParts(of: id, in: bucket, deadline: deadline)
         var parts = page.parts.items
         let revision = page.revision
@@ -254,15 +245,16 @@ extension ObjectAccess {
     /// - Throws: `.noSuchUpload` if the upload isn't open.
     package func abortUpload(
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessError) {
+    ) async throws {
         guard case .open = try await self.upload(id, of: key, in: bucket, deadline: deadline) else {
-            throw .noSuchUpload
+            throw AccessError.noSuchUpload
         }
         let abort = AbortUpload(upload: UploadName(bucket: bucket, id: id))
         switch try await self.metadata.submit(abort, deadline: deadline) {
         case .uploadAborted: self.counters.writes.uploadsAborted.add()
-        case .noSuchUpload: throw .noSuchUpload
-        case .uploadActive: throw .broken("an unconditional abort was refused for an active upload")
+        case .noSuchUpload: throw AccessError.noSuchUpload
+        case .uploadActive:
+            throw AccessError.broken("an unconditional abort was refused for an active upload")
         }
     }
 }
@@ -291,7 +283,7 @@ extension CompleteUpload {
     /// - Throws: `.broken` if the chosen parts don't exist or are out of order.
     fileprivate init(
         _ contents: UploadContents, _ completion: UploadCompletion, in bucket: BucketName
-    ) throws(AccessError) {
+    ) throws {
         var table = PartTable()
         var leftOut = PartSet()
         var chosen = completion.parts[...]
@@ -299,14 +291,14 @@ extension CompleteUpload {
             if chosen.first == part.number {
                 chosen.removeFirst()
                 guard table.append(part.number, sizeBytes: part.size) else {
-                    throw .bodyTooLarge(limitBytes: CatalogLimits.objectBytes)
+                    throw AccessError.bodyTooLarge(limitBytes: CatalogLimits.objectBytes)
                 }
             } else {
                 invariant(leftOut.append(part.number), "parts are listed by ascending number")
             }
         }
         guard chosen.isEmpty else {
-            throw .broken("part \(chosen[chosen.startIndex]) is missing or out of order")
+            throw AccessError.broken("part \(chosen[chosen.startIndex]) is missing or out of order")
         }
         self.init(
             upload: UploadName(bucket: bucket, id: contents.upload.id), key: contents.upload.key,

@@ -14,13 +14,13 @@ package enum CopyOperations {
     static func copyObject(to target: ObjectName, _ request: S3Request) async throws {
         let copy = try CopyRequest(request.headers, to: target)
         try await self.authorizeSource(copy.source, request)
-        let outcome = try await refusingDeleteMarker {
+        let copied = try await refusingDeleteMarker {
             try await request.store(of: target.bucket).copy(
                 copy.source, in: request.store(of: copy.source.name.bucket), to: target,
                 copy.options, on: request.exchange.loop,
-                deadline: request.deadline, check: copy.refusal(of:))
+                deadline: request.deadline
+            ) { if let refusal = copy.refusal(of: $0) { throw refusal } }
         }
-        let copied = try outcome.get()
         var headers = request.exchange.makeHeaders()
         headers.add(version: copied.version)
         if let source = copy.source.version {
@@ -34,13 +34,13 @@ package enum CopyOperations {
     ) async throws {
         let copy = try PartCopyRequest(request.headers)
         try await self.authorizeSource(copy.source, request)
-        let outcome = try await refusingDeleteMarker {
+        let part = try await refusingDeleteMarker {
             try await request.store(of: target.bucket).copyPart(
                 number, of: upload, of: target, from: copy.source,
                 in: request.store(of: copy.source.name.bucket), on: request.exchange.loop,
-                deadline: request.deadline, choose: copy.range(of:))
+                deadline: request.deadline
+            ) { try copy.range(of: $0).get() }
         }
-        let part = try outcome.get()
         var xml = XMLWriter()
         xml.element("CopyPartResult", namespace: XMLWriter.s3Namespace) {
             $0.element("LastModified", ISOTime.text(part.modified))

@@ -47,7 +47,7 @@ enum DeleteObjectsOperation {
         by deadline: Instant
     ) async -> ItemDeletion {
         guard let key = item.object else { return .refused(S3Refusal(.keyTooLong)) }
-        do throws(AccessError) {
+        do {
             if let text = item.version {
                 guard let version = VersionName(text) else {
                     return .refused(S3Refusal(.noSuchVersion))

@@ -33,7 +33,7 @@ package enum ObjectOperations {
     ) async -> Refusal {
         guard refusal.kind == .noSuchKey else { return refusal }
         var refusal = refusal
-        do throws(AccessError) {
+        do {
             let known = try await request.access.buckets.cachedBucket(
                 object.bucket, deadline: request.deadline)
             guard known.versioning != .never else { return refusal }
@@ -63,13 +63,11 @@ package enum ObjectOperations {
         let put = try PutRequest(request.exchange.head, payload: request.requester.payload)
         let body = request.body(put.form)
         let stored: StoredObject
-        do throws(AccessError) {
+        do {
             stored = try await request.store(of: object.bucket).put(
                 object.key, in: object.bucket, body, put.options, on: request.exchange.loop,
                 deadline: request.deadline)
-        } catch {
-            throw body.refusal ?? put.refusal(of: error)
-        }
+        } catch AccessError.bodyMismatch(.sha256) { throw put.wrongSHA256 }
         var headers = request.exchange.makeHeaders()
         headers.add(etag: stored.etag)
         headers.addChecked("x-holdfast-sha256", Hex.encode(stored.sha256))

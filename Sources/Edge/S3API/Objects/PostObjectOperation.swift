@@ -60,10 +60,10 @@ package enum PostObjectOperation {
         let body = S3RequestBody(file, put.form, chain: nil)
         let stores = ObjectStores(drives, for: signer, exchange)
         let stored: StoredObject
-        do throws(AccessError) {
+        do {
             stored = try await stores.store(of: bucket, deadline: exchange.deadline).put(
                 key, in: bucket, body, put.options, on: exchange.loop, deadline: exchange.deadline)
-        } catch { throw file.refusal ?? body.refusal ?? put.refusal(of: error) }
+        } catch AccessError.bodyMismatch(.sha256) { throw put.wrongSHA256 }
         await self.respond(
             form.success(key, in: bucket, etag: stored.etag.text), of: stored, object,
             exchange)
@@ -120,8 +120,6 @@ package final class FormFile: BodySource {
     private static let inputBytes = 64 << 10
 
     package var allowed: ClosedRange<UInt64> = 0...UInt64.max
-    /// The specific S3 error, if the body was rejected.
-    package private(set) var refusal: S3Refusal?
 
     package init(_ source: any BodySource, _ decoder: MultipartDecoder) {
         self.source = source
@@ -132,7 +130,7 @@ package final class FormFile: BodySource {
     package func readFields() async throws -> PostForm {
         var fields: [(name: String, value: [UInt8])] = []
         while true {
-            switch try self.formEvent() {
+            switch try self.nextEvent() {
             case .field(let name, let value): fields.append((name, value))
             case .fileBegan(let name): return try PostForm(fields, fileName: name)
             case .needsMore:
@@ -144,37 +142,33 @@ package final class FormFile: BodySource {
         }
     }
 
-    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    package func next(upTo limit: Int) async throws -> [UInt8] {
         while self.rest.isEmpty, !self.isOver {
             switch try self.nextEvent() {
             case .fileBytes(let bytes):
                 self.receivedBytes += UInt64(bytes.count)
                 guard self.receivedBytes <= self.allowed.upperBound else {
-                    throw self.refused(S3Refusal(.entityTooLarge))
+                    throw S3Refusal(.entityTooLarge)
                 }
                 self.rest = bytes[...]
             case .fileEnded:
                 guard self.receivedBytes >= self.allowed.lowerBound else {
-                    throw self.refused(S3Refusal(.entityTooSmall))
+                    throw S3Refusal(.entityTooSmall)
                 }
                 self.isOver = true
             case .needsMore:
                 let bytes = try await self.source.next(upTo: Self.inputBytes)
                 // Without the closing delimiter, the file may be incomplete.
-                guard !bytes.isEmpty else { throw .truncated }
+                guard !bytes.isEmpty else { throw BodyError.truncated }
                 self.decoder.take(bytes)
-            case .field, .fileBegan, .part, .ended: throw self.refused(S3Refusal(.malformedForm))
+            case .field, .fileBegan, .part, .ended: throw S3Refusal(.malformedForm)
             }
         }
         defer { self.rest = self.rest.dropFirst(limit) }
         return Array(self.rest.prefix(limit))
     }
 
-    private func nextEvent() throws(BodyError) -> MultipartDecoder.Event {
-        do { return try self.formEvent() } catch { throw self.refused(S3Refusal(of: error)) }
-    }
-
-    private func formEvent() throws -> MultipartDecoder.Event {
+    private func nextEvent() throws -> MultipartDecoder.Event {
         do throws(MultipartError) { return try self.decoder.next() } catch {
             switch error {
             case .malformed: throw S3Refusal(.malformedForm)
@@ -184,10 +178,5 @@ package final class FormFile: BodySource {
                     .invalidArgument, "POST requires exactly one file upload per request.")
             }
         }
-    }
-
-    private func refused(_ refusal: S3Refusal) -> BodyError {
-        self.refusal = refusal
-        return .malformed(refusal.code)
     }
 }

@@ -135,11 +135,9 @@ package struct PutRequest: Sendable {
         }
     }
 
-    /// Converts an error. S3 has different codes for a mismatch of the signed SHA-256 and of a
-    /// checksum header.
-    func refusal(of error: AccessError) -> S3Refusal {
-        if error == .bodyMismatch(.sha256), !self.isSignedHash { return S3Refusal(.badDigest) }
-        return S3Refusal(of: error)
+    /// S3 has different codes for a mismatch of the signed SHA-256 and of a checksum header.
+    var wrongSHA256: S3Refusal {
+        self.isSignedHash ? S3Refusal(Refusal(.wrongSignedDigest)) : S3Refusal(.badDigest)
     }
 
     /// Verifies a buffered body against its declared length and checksums.
@@ -149,7 +147,7 @@ package struct PutRequest: Sendable {
             throw S3Refusal(.incompleteBody)
         }
         if let sha256 = stated.sha256, sha256 != SHA256.hash(body) {
-            throw self.refusal(of: .bodyMismatch(.sha256))
+            throw self.wrongSHA256
         }
         let isRight =
             (stated.md5 ?? MD5.hash(body)) == MD5.hash(body)

@@ -25,8 +25,6 @@ package final class S3RequestBody: BodySource {
     private static let inputBytes = 64 << 10
 
     package private(set) var verifiedChecksums: [ObjectChecksum]
-    /// The specific S3 error, if the body was rejected.
-    package private(set) var refusal: S3Refusal?
 
     /// Wraps a body.
     ///
@@ -46,16 +44,14 @@ package final class S3RequestBody: BodySource {
         }
     }
 
-    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    package func next(upTo limit: Int) async throws -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: limit)
         let count = try await self.read(into: &bytes, at: 0..<limit)
         bytes.removeLast(limit - count)
         return bytes
     }
 
-    package func read(
-        into bytes: inout [UInt8], at part: Range<Int>
-    ) async throws(BodyError) -> Int {
+    package func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
         if self.isEnded { return 0 }
         guard self.decoder != nil else {
             let count = try await self.source.read(into: &bytes, at: part)
@@ -84,9 +80,9 @@ package final class S3RequestBody: BodySource {
     }
 
     /// Returns the next range of content in `input`, or `nil` if more input is needed.
-    private func unwrapped() throws(BodyError) -> Range<Int>? {
+    private func unwrapped() throws -> Range<Int>? {
         if !self.unread.isEmpty { return self.unread }
-        while let event = try self.nextEvent() {
+        while let event = try self.decoder?.next(self.input, from: &self.position) {
             switch event {
             case .bytes(let range):
                 if self.chain != nil { self.chunkDigest.update(self.input[range]) }
@@ -100,34 +96,25 @@ package final class S3RequestBody: BodySource {
         return nil
     }
 
-    private func nextEvent() throws(BodyError) -> AWSChunkedDecoder.Event? {
-        do throws(AWSChunkedDecoder.Failure) {
-            return try self.decoder?.next(self.input, from: &self.position)
-        } catch { throw self.refused(error) }
-    }
-
-    private func inputEnded() throws(BodyError) {
+    private func inputEnded() throws {
         self.isEnded = true
-        let event: AWSChunkedDecoder.Event?
-        do throws(AWSChunkedDecoder.Failure) {
-            event = try self.decoder?.inputEnded()
-        } catch { throw self.refused(error) }
+        let event = try self.decoder?.inputEnded()
         if case .ended(let trailer) = event { try self.finish(trailer: trailer) }
     }
 
-    private func chunkEnded(_ signature: String?) throws(BodyError) {
+    private func chunkEnded(_ signature: String?) throws {
         guard self.chain != nil else { return }
         let hash = self.chunkDigest.finish()
         self.chunkDigest = SHA256Digest()
         let holds = self.chain?.accepts(
             chunkHash: hash, signature: signature ?? "", using: OpenSSLPrimitives())
-        guard holds == true else { throw self.refused(S3Refusal(.signatureDoesNotMatch)) }
+        guard holds == true else { throw S3Refusal(.signatureDoesNotMatch) }
     }
 
     private static let trailerSignature = "x-amz-trailer-signature"
 
     /// Verifies the content against the checksum from the headers or the trailer.
-    private func finish(trailer: [AWSChunkedDecoder.TrailerLine]) throws(BodyError) {
+    private func finish(trailer: [AWSChunkedDecoder.TrailerLine]) throws {
         try self.checkSignature(of: trailer)
         guard let wanted = self.form.checksum, let checksum = self.checksum else { return }
         let expected: [UInt8]
@@ -137,38 +124,22 @@ package final class S3RequestBody: BodySource {
             let name = "x-amz-checksum-\(wanted.algorithm.name)"
             guard let line = trailer.first(where: { $0.name == name }),
                 let value = Base64.decode(line.value), value.count == wanted.algorithm.sizeBytes
-            else { throw self.refused(S3Refusal(.malformedTrailer)) }
+            else { throw S3Refusal(.malformedTrailer) }
             expected = value
         }
-        guard expected == checksum.finish() else { throw self.refused(S3Refusal(.badDigest)) }
+        guard expected == checksum.finish() else { throw S3Refusal(.badDigest) }
         self.verifiedChecksums.append(
             ObjectChecksum(algorithm: wanted.algorithm, value: expected))
         self.checksum = nil
     }
 
-    private func checkSignature(
-        of trailer: [AWSChunkedDecoder.TrailerLine]
-    ) throws(BodyError) {
+    private func checkSignature(of trailer: [AWSChunkedDecoder.TrailerLine]) throws {
         guard self.chain != nil, !trailer.isEmpty else { return }
         let signed = trailer.filter { $0.name != Self.trailerSignature }
         let text = signed.map { "\($0.name):\($0.value)\n" }.joined()
         let signature = trailer.first { $0.name == Self.trailerSignature }?.value ?? ""
         let holds = self.chain?.accepts(
             trailer: Array(text.utf8), signature: signature, using: OpenSSLPrimitives())
-        guard holds == true else { throw self.refused(S3Refusal(.signatureDoesNotMatch)) }
-    }
-
-    private func refused(_ error: AWSChunkedDecoder.Failure) -> BodyError {
-        switch error {
-        case .truncated: .truncated
-        case .trailer: self.refused(S3Refusal(.malformedTrailer))
-        case .chunkLine, .chunkEnd, .trailingBytes:
-            self.refused(S3Refusal(.invalidRequest, "The aws-chunked body is malformed"))
-        }
-    }
-
-    private func refused(_ refusal: S3Refusal) -> BodyError {
-        self.refusal = refusal
-        return .malformed(refusal.code)
+        guard holds == true else { throw S3Refusal(.signatureDoesNotMatch) }
     }
 }

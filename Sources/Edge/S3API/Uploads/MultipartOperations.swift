@@ -38,13 +38,11 @@ enum MultipartOperations {
         let put = try PutRequest(request.exchange.head, payload: request.requester.payload)
         let body = request.body(put.form)
         let stored: StoredPart
-        do throws(AccessError) {
+        do {
             stored = try await request.store(of: object.bucket).putPart(
                 number, of: upload, of: object, body, put.options, on: request.exchange.loop,
                 deadline: request.deadline)
-        } catch {
-            throw body.refusal ?? put.refusal(of: error)
-        }
+        } catch AccessError.bodyMismatch(.sha256) { throw put.wrongSHA256 }
         var headers = request.exchange.makeHeaders()
         headers.add(etag: stored.etag)
         stored.checksums.add(to: &headers, withType: false)
@@ -78,19 +76,16 @@ enum MultipartOperations {
         let body = try await request.collectBody(
             limitBytes: CompleteDocument.limitBytes, statesChecksum: false)
         let document = try CompleteDocument(body)
-        let outcome = try await request.access.completeUpload(
+        let completed = try await request.access.completeUpload(
             upload, of: object.key, in: object.bucket, through: request.store(of: object.bucket),
             on: request.exchange.loop, deadline: request.deadline
-        ) { (contents) -> Result<UploadCompletion, any Error> in
-            Result {
-                try stated.check(contents.upload.checksum)
-                let chosen = try ChosenParts(
-                    document, of: contents.parts, checksum: contents.upload.checksum)
-                try stated.check(chosen)
-                return chosen.completion(precondition)
-            }
+        ) { contents in
+            try stated.check(contents.upload.checksum)
+            let chosen = try ChosenParts(
+                document, of: contents.parts, checksum: contents.upload.checksum)
+            try stated.check(chosen)
+            return chosen.completion(precondition)
         }
-        let completed = try outcome.get()
         let path = String(decoding: request.exchange.path, as: UTF8.self)
         var headers = request.exchange.makeHeaders()
         headers.add(version: completed.version)

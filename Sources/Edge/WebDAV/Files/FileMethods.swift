@@ -136,11 +136,7 @@ package enum FileMethods {
     ) async throws -> LocatedItem {
         do {
             return try await request.store(body, upload)
-        } catch {
-            if let problem = body.problem { throw problem }
-            if error as? DriveRefusal == .noSuchItem { throw DAVProblem.noFolder }
-            throw error
-        }
+        } catch DriveRefusal.noSuchItem { throw DAVProblem.noFolder }
     }
 
     /// Sends the response to a successful write: 201 or 204, with the item's ETag and ID.

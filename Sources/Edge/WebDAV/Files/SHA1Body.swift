@@ -9,8 +9,6 @@ package final class SHA1Body: BodySource {
     private let expected: [UInt8]?
     private var digest = SHA1Digest()
     private var result: [UInt8]?
-    /// The reason why the body was rejected after its last byte.
-    package private(set) var problem: DAVProblem?
 
     package init(_ source: any BodySource, expected: [UInt8]? = nil) {
         self.source = source
@@ -22,26 +20,23 @@ package final class SHA1Body: BodySource {
             + (self.result.map { [ObjectChecksum(algorithm: .sha1, value: $0)] } ?? [])
     }
 
-    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+    package func next(upTo limit: Int) async throws -> [UInt8] {
         let bytes = try await self.source.next(upTo: limit)
         try self.take(bytes[...])
         return bytes
     }
 
-    package func read(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyError) -> Int
-    {
+    package func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
         let count = try await self.source.read(into: &bytes, at: part)
         try self.take(bytes[part.lowerBound..<(part.lowerBound + count)])
         return count
     }
 
-    private func take(_ bytes: ArraySlice<UInt8>) throws(BodyError) {
+    private func take(_ bytes: ArraySlice<UInt8>) throws {
         guard bytes.isEmpty else { return self.digest.update(bytes) }
         guard self.result == nil else { return }
         let result = self.digest.finish()
         self.result = result
-        guard let expected, expected != result else { return }
-        self.problem = ClientChecksums.mismatch
-        throw .malformed(ClientChecksums.mismatch.message)
+        if let expected, expected != result { throw ClientChecksums.mismatch }
     }
 }

@@ -70,10 +70,7 @@ struct SmallUpload {
         let stored: LocatedItem
         do {
             stored = try await request.store(body, upload)
-        } catch {
-            if let refusal = error as? DriveRefusal, refusal != .locked { return false }
-            throw body.problem ?? error
-        }
+        } catch let refusal as DriveRefusal where refusal != .locked { return false }
         await FileMethods.respond(stored, in: drive, isNew: !stored.isReplacement, request)
         return true
     }
