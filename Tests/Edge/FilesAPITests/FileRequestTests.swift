@@ -44,13 +44,14 @@ import Testing
     @Test func `the second file of a form is stored however long the first took`() throws {
         try LinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
-            let form = Form.body(files: [("first", .large(600_000)), ("second", [1])])
+            // One chunk, because simulated nodes keep an uncommitted chunk for only 18 s.
+            let form = Form.body(files: [("first", .large(240_000)), ("second", [1])])
             let headers = [Form.contentType, "Content-Length: \(form.count)", "Connection: close"]
             let upload = try await OpenRequest(visitor, "POST \(path)", headers: headers)
             // This takes 39 s, which is longer than the timeout of a call.
-            for start in stride(from: 0, to: form.count, by: 50_000) {
+            for start in stride(from: 0, to: form.count, by: 20_000) {
                 try await ben.wait(.seconds(3))
-                try await upload.write(Array(form[start...].prefix(50_000)))
+                try await upload.write(Array(form[start...].prefix(20_000)))
             }
             expectEqual(try await upload.read().status, 200)
             expectEqual(try await ben.names(in: plans), ["a.txt", "first", "second"])
