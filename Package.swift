@@ -166,8 +166,8 @@ let all: [Target] = [
     module(
         "Sources/Edge/DriveAccess",
         """
-        Catalog ClusterClient Cryptography Formats IORuntime ObjectAccess Placement Primitives
-        Telemetry Wire
+        CachePolicy Catalog ClusterClient Cryptography Formats IORuntime ObjectAccess Placement
+        Primitives Telemetry Wire
         """),
     module(
         "Sources/Edge/EdgeNode",

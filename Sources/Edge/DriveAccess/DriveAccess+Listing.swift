@@ -106,10 +106,4 @@ extension DriveAccess {
             ).place
         }
     }
-
-    /// Starts watching drives for changes. The caller must call `objects.driveWatchers.end`
-    /// afterwards.
-    package func watch(_ drives: Set<BucketName>, deadline: Instant) async throws -> DriveWatch {
-        try await self.objects.driveWatchers.watch(Array(drives), deadline: deadline)
-    }
 }

@@ -25,6 +25,7 @@ package final class DriveAccess: Sendable {
     package let passwords: PasswordHashing
     package let linkPasswords: LinkPasswords
     package let reads: ReadAudit
+    package let watchers: DriveWatchers
     let thumbnails: ThumbnailDecoder
     let newFiles: NewFiles
     /// The process-wide instance, if this one belongs to a request.
@@ -43,6 +44,7 @@ package final class DriveAccess: Sendable {
         self.reads = ReadAudit(objects, registry: registry)
         self.thumbnails = ThumbnailDecoder(objects.environment, logger: logger)
         self.newFiles = NewFiles()
+        self.watchers = DriveWatchers(objects)
         self.shared = nil
     }
 
@@ -54,6 +56,7 @@ package final class DriveAccess: Sendable {
         self.reads = drives.reads
         self.thumbnails = drives.thumbnails
         self.newFiles = drives.newFiles
+        self.watchers = drives.watchers
         self.shared = drives.withoutLease
     }
 
@@ -363,5 +366,25 @@ package final class DriveAccess: Sendable {
             return current?.terms.role == link.terms.role
                 && (current?.password == nil || current?.password == link.password)
         }
+    }
+}
+
+extension DriveOutcome: ChunkCommitOutcome {
+    package var markedChunk: ChunkName? {
+        if case .chunkMarkedForDeletion(let name) = self { name } else { nil }
+    }
+}
+
+extension NewFile {
+    /// Describes a body as a file, with the size and hashes that were computed while it was
+    /// written.
+    package init(
+        _ body: WrittenBody, attributes: ObjectAttributes, details: FileDetails = FileDetails()
+    ) {
+        var details = details
+        details.contentHash = body.contentHash
+        self.init(
+            size: body.sizeBytes, etag: body.etag, sha256: body.sha256, checksums: body.checksums,
+            attributes: attributes, details: details)
     }
 }

@@ -29,7 +29,7 @@ package struct DriveObjects: ObjectStore {
         do {
             let subject = try await self.caller.current(deadline: deadline)
             return try await operation(self.drives.drive(name, for: subject, deadline: deadline))
-        } catch let refusal as DriveRefusal { throw AccessError(refusal, in: name) }
+        } catch let refusal as DriveRefusal { throw refusal.objectError(in: name) }
     }
 
     // MARK: Reading
@@ -169,10 +169,10 @@ package struct DriveObjects: ObjectStore {
     private static func check(_ attributes: ObjectAttributes) throws {
         let coding = attributes.headers.first { $0.name == "content-encoding" }
         if let coding, ObjectAttributes.isEncoding(coding.value) {
-            throw AccessError.encodedContent
+            throw DriveObjectError.encodedContent
         }
         if !attributes.fitsDrive {
-            throw AccessError.unusablePath(DriveRefusal.mediaTypeTooLong.description)
+            throw DriveObjectError.unusablePath(DriveRefusal.mediaTypeTooLong.description)
         }
     }
 
@@ -297,7 +297,7 @@ extension ObjectKey {
 
     fileprivate func newFilePath() throws -> ItemPath {
         guard !self.isFolder, let path = ItemPath(key: self) else {
-            throw AccessError.unusablePath(
+            throw DriveObjectError.unusablePath(
                 "path components must not be empty, . or .., contain control characters, "
                     + "or be longer than 255 bytes")
         }
@@ -307,27 +307,6 @@ extension ObjectKey {
 
 extension ObjectPrecondition {
     fileprivate var onItem: ItemPrecondition { self == .none ? .none : .content(self) }
-}
-
-extension AccessError {
-    fileprivate init(_ refusal: DriveRefusal, in drive: BucketName) {
-        self =
-            switch refusal {
-            case .noSuchDrive: .noSuchBucket(drive)
-            case .noSuchItem, .folderGone: .noSuchKey
-            case .forbidden: .forbidden
-            case .changed: .preconditionFailed
-            case .locked: .locked
-            case .noSuchUpload: .noSuchUpload
-            case .quotaExceeded, .trashFull: .quotaExceeded
-            case .wrongKind, .nameTaken, .tooDeep, .mediaTypeTooLong:
-                .unusablePath(refusal.description)
-            case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
-                .outsideHistory, .tooManyChanges, .rewindInProgress,
-                .contentMismatch, .fenced:
-                .broken("unexpected refusal from the drive: \(refusal)")
-            }
-    }
 }
 
 extension LocatedItem {
@@ -357,5 +336,34 @@ extension Item {
     fileprivate func hasKey(ofFolder isFolder: Bool) -> Bool {
         guard let sums = self.sums else { return !isFolder }
         return isFolder && sums.files == 0 && sums.folders == 0
+    }
+}
+
+/// Why a drive refuses what a plain bucket would accept.
+package enum DriveObjectError: Error {
+    case locked
+    /// The key is not a valid path, for the given reason.
+    case unusablePath(String)
+    /// The upload has a `Content-Encoding`. Drives store files as they are.
+    case encodedContent
+}
+
+extension DriveRefusal {
+    fileprivate func objectError(in drive: BucketName) -> any Error {
+        switch self {
+        case .noSuchDrive: AccessError.noSuchBucket(drive)
+        case .noSuchItem, .folderGone: AccessError.noSuchKey
+        case .forbidden: AccessError.forbidden
+        case .changed: AccessError.preconditionFailed
+        case .locked: DriveObjectError.locked
+        case .noSuchUpload: AccessError.noSuchUpload
+        case .quotaExceeded, .trashFull: AccessError.quotaExceeded
+        case .wrongKind, .nameTaken, .tooDeep, .mediaTypeTooLong:
+            DriveObjectError.unusablePath(self.description)
+        case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
+            .outsideHistory, .tooManyChanges, .rewindInProgress,
+            .contentMismatch, .fenced:
+            AccessError.broken("unexpected refusal from the drive: \(self)")
+        }
     }
 }

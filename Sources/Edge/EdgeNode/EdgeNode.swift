@@ -188,7 +188,7 @@ package final class EdgeNode: Sendable {
     /// Any that remain at `deadline` are aborted. Then it flushes the audit entries of their reads.
     package func drain(by deadline: Instant) async {
         for server in self.servers { await server.beginDrain(by: deadline) }
-        self.drives.objects.driveWatchers.wakeAll()
+        self.drives.watchers.wakeAll()
         for server in self.servers { await server.drain(by: deadline) }
         self.failures.flush()
         await self.drives.reads.drain(

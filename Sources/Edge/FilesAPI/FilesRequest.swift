@@ -70,7 +70,7 @@ struct FilesRequest: DriveRequest {
         let loop = self.exchange.loop
         let limit = self.exchange.request.heldUntil ?? loop.now + .seconds(Int64(seconds))
         guard loop.now < limit, let held = self.exchange.hold(until: limit) else { return false }
-        let watchers = self.drives.objects.driveWatchers
+        let watchers = self.drives.watchers
         held.onRelease { watchers.end(watch) }
         watch.onChange { held.wake() }
         return true

@@ -88,6 +88,16 @@ package struct Authority: Sendable {
         throw refusal
     }
 
+    /// Returns the share of the owner's quota that is available to a bucket, or `nil` if there is
+    /// no limit. See `BucketUsage.limitBytes`.
+    package func limitBytes(
+        for name: BucketName, ownedBy owner: OwnerID, deadline: Instant
+    ) async throws -> UInt64? {
+        guard let user = UserName(owner.text) else { return nil }
+        let drive = try await self.access.metadata.cluster.ownDrive(of: user, deadline: deadline)
+        return drive?.limitBytes(for: name)
+    }
+
     /// Returns whether the principal owns the bucket. Only the owner has access to a plain bucket.
     package static func allows(
         _ principal: Principal, to action: String, _ resource: Resource, ownedBy owner: OwnerID

@@ -17,6 +17,16 @@ extension ClusterError: RefusalConvertible { package var refusal: Refusal { Refu
 extension DriveRefusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension SigV4Refusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 
+extension DriveObjectError: RefusalConvertible {
+    package var refusal: Refusal {
+        switch self {
+        case .locked: Refusal(.locked)
+        case .encodedContent: .encodedContent
+        case .unusablePath(let reason): Refusal(.invalidArgument, "This is a drive: \(reason)")
+        }
+    }
+}
+
 extension Refusal {
     /// Converts whatever a handler throws. An unknown error becomes a 500, and is only logged.
     package init(of error: any Error) {
@@ -99,9 +109,6 @@ extension Refusal {
         case .bucketTaken: self.init(.bucketTaken)
         case .preconditionFailed: self.init(.preconditionFailed)
         case .forbidden: self.init(.forbidden)
-        case .locked: self.init(.locked)
-        case .encodedContent: self = .encodedContent
-        case .unusablePath(let reason): self.init(.invalidArgument, "This is a drive: \(reason)")
         case .bodyMismatch(.sha256): self.init(.wrongSignedDigest)
         case .bodyMismatch(.md5), .bodyMismatch(.crc32), .bodyMismatch(.crc32c),
             .bodyMismatch(.chunk):

@@ -15,14 +15,8 @@ package enum AccessError: Error, Equatable, Sendable {
     /// The bucket name belongs to another owner.
     case bucketTaken
     case preconditionFailed
-    /// The caller lacks permission in a drive, or its access was revoked.
+    /// The caller lacks permission, or its access was revoked.
     case forbidden
-    /// A lock in a drive forbids the change.
-    case locked
-    /// The key is not a valid path in a drive, for the given reason.
-    case unusablePath(String)
-    /// An upload into a drive has a `Content-Encoding`. Drives store files as they are.
-    case encodedContent
     /// The body does not match a digest that the client stated.
     case bodyMismatch(DeclaredDigest)
     /// The body is shorter or longer than the client stated.

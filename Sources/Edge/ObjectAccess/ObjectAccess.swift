@@ -24,7 +24,6 @@ package final class ObjectAccess: ObjectStore {
     package let buckets: Buckets
     package let bodies: BodyWriter
     let currentObjects: CurrentObjects
-    package let driveWatchers: DriveWatchers
     let chunkReader: ChunkReader
     package let blocks: BlockReader
 
@@ -46,7 +45,6 @@ package final class ObjectAccess: ObjectStore {
             chunkReader: self.chunkReader, counters: self.counters)
         self.currentObjects = CurrentObjects(
             settings, environment: environment, buckets: self.buckets, counters: self.counters)
-        self.driveWatchers = DriveWatchers(cluster, self.currentObjects.heads)
     }
 
     /// Derives an instance for one request. It commits nothing once the lease is revoked.
@@ -59,7 +57,6 @@ package final class ObjectAccess: ObjectStore {
         bodies.buckets.metadata = self.metadata
         (self.bodies, self.buckets) = (bodies, bodies.buckets)
         self.currentObjects = access.currentObjects
-        self.driveWatchers = access.driveWatchers
         self.chunkReader = access.chunkReader
         self.blocks = access.blocks
     }

@@ -233,8 +233,7 @@ extension AccessError {
         case .outcomeUnknown: .unknown
         case .noSuchBucket, .noSuchKey, .noSuchVersion, .isDeleteMarker, .noSuchUpload,
             .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .bodyMismatch,
-            .bodyIncomplete, .bodyTooLarge, .quotaExceeded, .upgradeRequired, .unusablePath,
-            .encodedContent, .locked, .broken:
+            .bodyIncomplete, .bodyTooLarge, .quotaExceeded, .upgradeRequired, .broken:
             .unexpected
         }
     }

@@ -78,6 +78,9 @@ import Wire
     /// queries that address objects by key find nothing in it.
     package let isDrive: Bool
 
+    /// Whether every body gets a `BlockDigest` for each block, and a CRC-32.
+    package var hasBlockDigests: Bool { self.isDrive }
+
     /// Creates a bucket's row. Pass `nil` as `links` for a new bucket.
     package init(
         name: BucketName, version: VersionID, owner: OwnerID, created: Timestamp,

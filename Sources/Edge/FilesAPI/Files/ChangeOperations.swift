@@ -94,7 +94,7 @@ enum ChangeOperations {
     ) async throws -> Bool {
         let subject = try request.subject
         let deadline = request.deadline
-        let watchers = request.drives.objects.driveWatchers
+        let watchers = request.drives.watchers
         // Start watching before the lookup, so that no change is missed in between.
         // The user's own drive reports the revocation of their credentials.
         let watch = try await watchers.watch(

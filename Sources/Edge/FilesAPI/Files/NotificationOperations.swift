@@ -124,7 +124,7 @@ private final class ChangeView {
         }
     }
 
-    func end(_ request: FilesRequest) { request.drives.objects.driveWatchers.end(self.watch) }
+    func end(_ request: FilesRequest) { request.drives.watchers.end(self.watch) }
 
     /// Parks the request until something changes. Returns `false` if it must be answered now.
     func hold(_ request: FilesRequest, seconds: Int) -> Bool {
@@ -186,7 +186,7 @@ private final class ChangeView {
         _ places: [Place], _ request: FilesRequest
     ) async throws -> DriveWatch {
         let drives = Set(places.map(\.item.drive)).union([try request.subject.user.drive])
-        return try await request.drives.objects.driveWatchers.watch(
+        return try await request.drives.watchers.watch(
             Array(drives), deadline: request.exchange.loop.now + Self.stepTimeout)
     }
 

@@ -105,7 +105,7 @@ private final class TreeWatch {
         self.authenticate = authenticate
     }
 
-    func end() { if let watch { self.drives.objects.driveWatchers.end(watch) } }
+    func end() { if let watch { self.drives.watchers.end(watch) } }
 
     /// Waits until about `deadline` for a change. Returns whether the tree changed since the last
     /// call.
@@ -132,7 +132,7 @@ private final class TreeWatch {
         let list = try await self.mounts.list(of: subject, bypassCache: true, deadline: deadline)
         let drives = Set(list.items.map(\.item.drive)).union([subject.user.drive])
         guard drives != self.watched else { return }
-        let watch = try await self.drives.watch(drives, deadline: deadline)
+        let watch = try await self.drives.watchers.watch(Array(drives), deadline: deadline)
         self.end()
         (self.watched, self.watch) = (drives, watch)
     }

@@ -119,16 +119,6 @@ package struct Buckets: Sendable {
         case alreadyOwned
     }
 
-    /// Returns the share of the owner's quota that is available to a bucket, or `nil` if there is
-    /// no limit. See `BucketUsage.limitBytes`.
-    package func limitBytes(
-        for name: BucketName, ownedBy owner: OwnerID, deadline: Instant
-    ) async throws -> UInt64? {
-        guard let user = UserName(owner.text) else { return nil }
-        return try await self.metadata.cluster.ownDrive(of: user, deadline: deadline)?.limitBytes(
-            for: name)
-    }
-
     /// Creates a bucket with a new key.
     ///
     /// - Throws: `.bucketTaken` if another owner has the name, or `.unavailable` if the group has

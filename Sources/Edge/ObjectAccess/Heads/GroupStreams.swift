@@ -16,6 +16,9 @@ package struct GroupStreams: Sendable {
         self.heads.watch(observer)
     }
 
+    /// Follows a group for a while, even if no request uses it.
+    package func follow(_ group: GroupID) { self.heads.follow(group) }
+
     /// Returns a time such that the streams have delivered every change that was acknowledged
     /// before it, or `nil` if there is none yet. While it is called, the groups are followed and
     /// that time is renewed twice a second.

@@ -6,7 +6,7 @@ import Primitives
 
 /// The 4 MiB blocks of a file, and their hashes.
 ///
-/// Every write to a drive records a `BlockDigest` with the chunk that ends each block, so hashes
+/// A write may record a `BlockDigest` with the chunk that ends each block, so hashes
 /// come from the manifest. Blocks without one are read: those that begin or end inside an
 /// unaligned part, and those of inline files.
 ///

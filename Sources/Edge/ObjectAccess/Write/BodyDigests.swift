@@ -34,12 +34,11 @@ struct BodyDigests: Sendable {
         var digest = SHA256Digest()
     }
 
-    /// - Parameter isFile: Whether the body is for a drive. It then gets block hashes, and a CRC-32
-    ///   for ZIP archives.
-    init(for stated: DeclaredBody, isFile: Bool = false) {
-        self.wantsCRC32 = isFile || stated.crc32 != nil
+    /// - Parameter hashesBlocks: Whether the body gets block hashes, and a CRC-32 for ZIP archives.
+    init(for stated: DeclaredBody, hashesBlocks: Bool = false) {
+        self.wantsCRC32 = hashesBlocks || stated.crc32 != nil
         self.wantsCRC32C = stated.crc32c != nil
-        self.hashesBlocks = isFile
+        self.hashesBlocks = hashesBlocks
     }
 
     mutating func update(_ bytes: [UInt8]) { bytes.withUnsafeBytes { self.update($0) } }

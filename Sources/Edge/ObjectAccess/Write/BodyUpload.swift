@@ -30,7 +30,7 @@ struct BodyUpload {
         self.loop = loop
         self.intake = BodyIntake(writer, stated, quotaBytes: destination.quotaBytes, on: loop)
         self.digests = BodyDigests(
-            for: stated, isFile: destination.bucket.bucket.isDrive)
+            for: stated, hashesBlocks: destination.bucket.bucket.hasBlockDigests)
     }
 
     private var bucket: OpenBucket { self.destination.bucket }

@@ -18,9 +18,3 @@ extension PutPart.Outcome: ChunkCommitOutcome {
         if case .chunkMarkedForDeletion(let name) = self { name } else { nil }
     }
 }
-
-extension DriveOutcome: ChunkCommitOutcome {
-    package var markedChunk: ChunkName? {
-        if case .chunkMarkedForDeletion(let name) = self { name } else { nil }
-    }
-}

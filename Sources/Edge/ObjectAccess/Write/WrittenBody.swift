@@ -32,25 +32,11 @@ package struct WrittenBody: Sendable {
     package let etag: ObjectETag
     /// The checksums that were verified.
     package let checksums: [ObjectChecksum]
-    /// See `FileDetails.contentHash`. It is `nil` unless the body is for a drive.
+    /// See `FileDetails.contentHash`. It is `nil` unless the bucket has block digests.
     package let contentHash: [UInt8]?
     /// The deadline for the commit. The body arrives at the client's pace, so the commit gets its
     /// own time budget.
     package let commitDeadline: Instant
-}
-
-extension NewFile {
-    /// Describes a body as a file, with the size and hashes that were computed while it was
-    /// written.
-    package init(
-        _ body: WrittenBody, attributes: ObjectAttributes, details: FileDetails = FileDetails()
-    ) {
-        var details = details
-        details.contentHash = body.contentHash
-        self.init(
-            size: body.sizeBytes, etag: body.etag, sha256: body.sha256, checksums: body.checksums,
-            attributes: attributes, details: details)
-    }
 }
 
 /// The amount of content that one command can reference.

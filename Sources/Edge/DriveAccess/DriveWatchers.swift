@@ -2,6 +2,7 @@ import CachePolicy
 import Catalog
 import ClusterClient
 import IORuntime
+import ObjectAccess
 import Primitives
 import Synchronization
 
@@ -28,21 +29,19 @@ package final class DriveWatchers: Sendable {
     private static let sweepsPerRefresh = 5
 
     private let cluster: ClusterClient
-    private let heads: HeadCache
+    private let streams: GroupStreams
     private let state = Mutex(State())
 
-    init(_ cluster: ClusterClient, _ heads: HeadCache) {
-        self.cluster = cluster
-        self.heads = heads
-        heads.watch { [weak self] update, _ in self?.heard(update) }
+    init(_ objects: ObjectAccess) {
+        self.cluster = objects.metadata.cluster
+        self.streams = GroupStreams(objects)
+        self.streams.watch { [weak self] update, _ in self?.heard(update) }
     }
 
     /// Starts watching drives. Every later change is reported until the caller calls `end`.
     ///
     /// - Throws: `ClusterError` if a drive's group can't be determined before the deadline.
-    package func watch(
-        _ drives: [BucketName], deadline: Instant
-    ) async throws(ClusterError) -> DriveWatch {
+    package func watch(_ drives: [BucketName], deadline: Instant) async throws -> DriveWatch {
         var groups = Set<GroupID>()
         for drive in drives {
             groups.insert(try await self.cluster.owner(of: drive.slot, deadline: deadline))
@@ -58,7 +57,7 @@ package final class DriveWatchers: Sendable {
             defer { state.isSweeping = true }
             return (watch, !state.isSweeping)
         }
-        for group in groups.sorted() { self.heads.follow(group) }
+        for group in groups.sorted() { self.streams.follow(group) }
         if mustSweep { self.cluster.loop.spawn { await self.sweep() } }
         return watch
     }
@@ -103,7 +102,7 @@ package final class DriveWatchers: Sendable {
             let now = self.cluster.loop.now
             for watch in watches { watch.expire(at: now) }
             if round.isMultiple(of: Self.sweepsPerRefresh) { await self.refreshGroups(watches) }
-            for group in self.state.withLock({ $0.groups }).sorted() { self.heads.follow(group) }
+            for group in self.state.withLock({ $0.groups }).sorted() { self.streams.follow(group) }
             let isOver = self.state.withLock { state in
                 if state.watches.isEmpty { (state.isSweeping, state.groups) = (false, []) }
                 return state.watches.isEmpty
