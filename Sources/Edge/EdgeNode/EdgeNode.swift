@@ -70,12 +70,10 @@ package final class EdgeNode: Sendable {
             environment: environment, cluster: cluster, failures: self.failures)
         let users = UserAuthenticator(
             environment: environment, cluster: cluster, passwords: drives.passwords,
-            failures: self.failures)
+            failures: self.failures, callTimeout: settings.callTimeout)
         self.limits = ClientLimits(
             requests: settings.clientRequests, bytes: settings.clientBytes,
             environment: environment, cluster: cluster)
-        let accounts = Accounts(
-            environment: environment, cluster: cluster, passwords: drives.passwords)
         let links = LinkAuthenticator(
             environment: environment, cluster: cluster, registry: registry)
         let signedURLs = SignedURLAPI(access: access, authenticator: authenticator, links: links)
@@ -87,8 +85,7 @@ package final class EdgeNode: Sendable {
         let apis: [any EdgeAPI] = [
             signedURLs,
             FilesAPI(
-                drives: drives, accounts: accounts, users: users, links: links,
-                budgetBytes: settings.requestBudgetBytes
+                drives: drives, users: users, links: links, budgetBytes: settings.requestBudgetBytes
             ) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },

@@ -33,7 +33,6 @@ package struct FilesAPI: EdgeAPI {
     }
 
     private let drives: DriveAccess
-    private let accounts: Accounts
     private let users: UserAuthenticator
     private let urls: DriveURLs
     private let budgets: RequestMemory.Budgets
@@ -47,12 +46,11 @@ package struct FilesAPI: EdgeAPI {
 
     /// - Parameter budgetBytes: The memory for buffered bodies, and again for parsing them.
     package init(
-        drives: DriveAccess, accounts: Accounts, users: UserAuthenticator,
+        drives: DriveAccess, users: UserAuthenticator,
         links: LinkAuthenticator, budgetBytes: Int, mayUseSession: @escaping SessionSharing
     ) {
         self.budgets = RequestMemory.Budgets(eachBytes: budgetBytes)
         self.drives = drives
-        self.accounts = accounts
         self.users = users
         self.urls = DriveURLs(links: links, users: users)
         self.mayUseSession = mayUseSession
@@ -75,8 +73,7 @@ package struct FilesAPI: EdgeAPI {
         let signedIn =
             isSigned
             ? nil
-            : try await self.users.user(
-                asking: exchange, allowsSetup: true, deadline: exchange.deadline)
+            : try await self.users.user(asking: exchange, allowsSetup: true)
         let (route, captures) = try Self.route(exchange.head, isSignedIn: signedIn != nil)
         if signedIn?.needsTwoFactor == true, !route.isForSetup {
             throw UserAuthenticator.twoFactorRequired
@@ -94,7 +91,7 @@ package struct FilesAPI: EdgeAPI {
             exchange.extendHeaders { $0.addChecked(Self.cacheNodeHeader, origin) }
         }
         var request = try FilesRequest(
-            exchange, self.drives, self.accounts, self.users, self.urls, signedIn, signedURL,
+            exchange, self.drives, self.users, self.urls, signedIn, signedURL,
             captures, self.budgets)
         defer { request.memory.release() }
         request.receivedDocument = document

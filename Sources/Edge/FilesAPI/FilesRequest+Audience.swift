@@ -22,7 +22,7 @@ extension FilesRequest {
                 throw Refusal.notAdministrator
             }
             let isRecent = try await self.users.isRecentlyAuthenticated(
-                signedIn.session, of: self.exchange, deadline: self.deadline)
+                signedIn.session, of: self.exchange)
             guard isRecent else { throw Refusal.reauthenticationRequired }
         }
     }

@@ -16,7 +16,6 @@ typealias Member = JSONValue.Member
 struct FilesRequest: DriveRequest {
     let exchange: APIExchange
     let drives: DriveAccess
-    let accounts: Accounts
     let users: UserAuthenticator
     private let urls: DriveURLs
     /// The user and session, or `nil` for anonymous requests and signed URLs.
@@ -33,18 +32,12 @@ struct FilesRequest: DriveRequest {
     private let query: [(name: String, value: String)]
 
     init(
-        _ exchange: APIExchange, _ drives: DriveAccess, _ accounts: Accounts,
+        _ exchange: APIExchange, _ drives: DriveAccess,
         _ users: UserAuthenticator, _ urls: DriveURLs, _ signedIn: SignedInUser?,
         _ signedURL: DriveURLs.Verified?, _ captures: [String], _ budgets: RequestMemory.Budgets
     ) throws {
         self.exchange = exchange
         self.drives = DriveAccess(drives, lease: exchange.lease)
-        var accounts = accounts
-        accounts.user = signedIn?.user.name
-        accounts.lease = exchange.lease
-        accounts.origin = RequestOrigin(
-            address: exchange.clientAddress, label: signedIn?.session.label ?? "")
-        self.accounts = accounts
         self.users = users
         self.signedIn = signedIn
         self.urls = urls
@@ -146,9 +139,21 @@ struct FilesRequest: DriveRequest {
         return try await self.urls.sign(targets, terms, for: signedIn, deadline: self.deadline)
     }
 
-    /// The credential that authorizes changes to accounts.
-    var credential: Accounts.Credential {
-        .signedInUser(secret: UserAuthenticator.token(of: self.exchange) ?? "")
+    /// The accounts, for one operation that starts now on behalf of the caller.
+    var accounts: Accounts {
+        var accounts = Accounts(
+            environment: self.drives.environment, cluster: self.drives.objects.metadata.cluster,
+            passwords: self.drives.passwords,
+            by: .signedInUser(secret: UserAuthenticator.token(of: self.exchange) ?? ""),
+            deadline: self.deadline)
+        accounts.user = self.signedIn?.user.name
+        accounts.lease = self.exchange.lease
+        accounts.origin = self.origin
+        return accounts
+    }
+
+    private var origin: RequestOrigin {
+        RequestOrigin(address: self.address, label: self.signedIn?.session.label ?? "")
     }
 
     func parameter(_ name: String) -> String? { self.query.first { $0.name == name }?.value }
@@ -217,9 +222,9 @@ struct FilesRequest: DriveRequest {
     func audit(
         _ action: AuditAction, name: String, in drive: BucketName, details: AuditDetails = [:]
     ) {
-        guard let user = self.accounts.user, let origin = self.accounts.origin else { return }
+        guard let user = self.signedIn?.user.name else { return }
         let entry = AuditEntry(
-            action, by: user, from: origin, at: self.drives.environment.wallClock, name: name,
+            action, by: user, from: self.origin, at: self.drives.environment.wallClock, name: name,
             details: details)
         self.drives.reads.note(entry, in: drive, on: self.exchange.loop)
     }

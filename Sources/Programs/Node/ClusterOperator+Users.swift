@@ -12,11 +12,11 @@ extension ClusterOperator {
         }.first
     }
 
-    /// Runs `work` with access to the accounts and a deadline.
+    /// Runs `work` with access to the accounts.
     ///
     /// - Throws: `OperatorError.refused` with the message of any `AccountError`.
     package func withAccounts<Value>(
-        _ work: (Accounts, Instant) async throws -> Value
+        _ work: (Accounts) async throws -> Value
     ) async throws(OperatorError) -> Value {
         try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
@@ -25,7 +25,8 @@ extension ClusterOperator {
             return try await work(
                 Accounts(
                     environment: self.environment, cluster: self.cluster,
-                    passwords: PasswordHashing(self.environment)), self.deadline)
+                    passwords: PasswordHashing(self.environment), by: .clusterOperator,
+                    deadline: self.deadline))
         } catch {
             throw error is ClusterError ? .cluster("\(error)") : .refused("\(error)")
         }

@@ -73,8 +73,8 @@ enum UserCommand {
         user.changes = try Self.profile(call.options)
         let password = try await Self.password(call)
         user.password = password
-        _ = try await call.cluster().withAccounts { accounts, deadline in
-            try await accounts.create(user, by: .clusterOperator, deadline: deadline)
+        _ = try await call.cluster().withAccounts { accounts in
+            try await accounts.create(user)
         }
         if !call.options.isGiven("password-file") { OutputLine.write(password) }
     }
@@ -93,16 +93,15 @@ enum UserCommand {
         let name = try Self.name(call.operands[0])
         var changes = UserChanges()
         edit(&changes)
-        _ = try await call.cluster().withAccounts { accounts, deadline in
-            try await accounts.change(name, changes, by: .clusterOperator, deadline: deadline)
+        _ = try await call.cluster().withAccounts { accounts in
+            try await accounts.change(name, changes)
         }
     }
 
     private static func reset(_ call: Invocation) async throws {
         let (name, password) = (try Self.name(call.operands[0]), try await Self.password(call))
-        try await call.cluster().withAccounts { accounts, deadline in
-            try await accounts.setPassword(
-                password, of: name, by: .clusterOperator, deadline: deadline)
+        try await call.cluster().withAccounts { accounts in
+            try await accounts.setPassword(password, of: name)
         }
         if !call.options.isGiven("password-file") { OutputLine.write(password) }
     }
@@ -110,30 +109,30 @@ enum UserCommand {
     private static func invite(_ call: Invocation) async throws {
         let (name, cluster) = (try Self.name(call.operands[0]), try await call.cluster())
         let edge = try await cluster.edgeURL() ?? ""
-        let secret = try await cluster.withAccounts { accounts, deadline in
-            try await accounts.invite(name, by: .clusterOperator, deadline: deadline)
+        let secret = try await cluster.withAccounts { accounts in
+            try await accounts.invite(name)
         }
         OutputLine.write("\(edge)/ui/#/invitation/\(name)/\(secret.text)")
     }
 
     private static func resetTwoFactor(_ call: Invocation) async throws {
         let name = try Self.name(call.operands[0])
-        try await call.cluster().withAccounts { accounts, deadline in
-            try await accounts.removeTwoFactor(of: name, by: .clusterOperator, deadline: deadline)
+        try await call.cluster().withAccounts { accounts in
+            try await accounts.removeTwoFactor(of: name)
         }
     }
 
     private static func setQuota(_ call: Invocation) async throws {
         let (name, bytes) = (try Self.name(call.operands[0]), try Self.quota(call.options))
-        try await call.cluster().withAccounts { accounts, deadline in
-            try await accounts.setQuota(bytes, of: name, by: .clusterOperator, deadline: deadline)
+        try await call.cluster().withAccounts { accounts in
+            try await accounts.setQuota(bytes, of: name)
         }
     }
 
     private static func remove(_ call: Invocation) async throws {
         let (name, heir) = (try Self.name(call.operands[0]), try Self.heir(call).map(Self.name))
-        try await call.cluster().withAccounts { accounts, deadline in
-            try await accounts.remove(name, heir: heir, by: .clusterOperator, deadline: deadline)
+        try await call.cluster().withAccounts { accounts in
+            try await accounts.remove(name, heir: heir)
         }
     }
 
@@ -141,11 +140,11 @@ enum UserCommand {
         let change = ChangeAccountPolicy(
             hasDirectory: try call.settings.isOn("directory"),
             requiresTwoFactor: try call.settings.isOn("require-two-factor"))
-        try await call.cluster().withAccounts { accounts, deadline in
+        try await call.cluster().withAccounts { accounts in
             if change.hasDirectory != nil || change.requiresTwoFactor != nil {
-                try await accounts.changePolicy(change, by: .clusterOperator, deadline: deadline)
+                try await accounts.changePolicy(change)
             }
-            Self.write(try await accounts.policy(deadline: deadline))
+            Self.write(try await accounts.policy())
         }
     }
 
@@ -240,9 +239,8 @@ enum UserCommand {
     }
 
     private static func list(_ call: Invocation) async throws {
-        let users = try await call.cluster().withAccounts {
-            accounts, deadline in
-            try await accounts.users(deadline: deadline)
+        let users = try await call.cluster().withAccounts { accounts in
+            try await accounts.users()
         }
         let header = ["NAME", "USED", "LAST SIGN-IN", "FLAGS", "DISPLAY NAME", "EMAIL"]
         try ExitStatus.check(

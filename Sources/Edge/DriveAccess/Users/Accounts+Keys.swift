@@ -8,17 +8,15 @@ extension Accounts {
     private static let maxKeys = 100
 
     /// Returns the owner's keys, except those that a password change has revoked.
-    package func accessKeys(of owner: OwnerID, deadline: Instant) async throws -> [AccessKey] {
-        let (user, keys) = try await self.storedKeys(of: owner, deadline: deadline)
+    package func accessKeys(of owner: OwnerID) async throws -> [AccessKey] {
+        let (user, keys) = try await self.storedKeys(of: owner)
         return keys.filter { !$0.isRevoked(by: user) }
     }
 
-    private func storedKeys(
-        of owner: OwnerID, deadline: Instant
-    ) async throws -> (user: User?, keys: [AccessKey]) {
+    private func storedKeys(of owner: OwnerID) async throws -> (user: User?, keys: [AccessKey]) {
         // Read the keys first: a key that is newer than the user's row would look revoked.
-        let keys = try await self.cluster.accessKeys(deadline: deadline)
-        let user = try await self.cluster.user(owner, deadline: deadline)
+        let keys = try await self.cluster.accessKeys(deadline: self.deadline)
+        let user = try await self.cluster.user(owner, deadline: self.deadline)
         return (user, keys.filter { $0.owner == owner })
     }
 
@@ -26,13 +24,12 @@ extension Accounts {
     ///
     /// - Throws: `.tooManyKeys` if the owner already has 100.
     package func createAccessKey(
-        for owner: OwnerID, by credential: Credential, deadline: Instant
+        for owner: OwnerID
     ) async throws -> (id: AccessKeyID, secret: String) {
-        let (user, keys) = try await self.storedKeys(of: owner, deadline: deadline)
+        let (user, keys) = try await self.storedKeys(of: owner)
         // Deleting revoked keys here bounds the rows of one owner.
         for key in keys where key.isRevoked(by: user) {
-            _ = try await self.submit(
-                DeleteOwnAccessKey(key.id, of: owner), by: credential, deadline: deadline)
+            _ = try await self.submit(DeleteOwnAccessKey(key.id, of: owner))
         }
         guard keys.count(where: { !$0.isRevoked(by: user) }) < Self.maxKeys else {
             throw AccountError.tooManyKeys(Self.maxKeys)
@@ -42,14 +39,14 @@ extension Accounts {
             brokenInvariant("\(name) must be a valid access key ID")
         }
         for _ in 0..<Self.wrappingAttempts {
-            let made = try await self.cluster.generate(.accessKey(id), deadline: deadline)
+            let made = try await self.cluster.generate(.accessKey(id), deadline: self.deadline)
             let key = AccessKey(
                 id: id, owner: owner, state: .active, wrappedSecret: made.wrapped,
                 epoch: user?.keyEpoch ?? 0)
-            switch try await self.submit(CreateAccessKey(key), by: credential, deadline: deadline) {
+            switch try await self.submit(CreateAccessKey(key)) {
             case .accessKeyCreated:
                 let drives = self.user.map { [$0.drive] } ?? []
-                try await self.audit(.accessKeyCreated, name: name, in: drives, deadline: deadline)
+                try await self.audit(.accessKeyCreated, name: name, in: drives)
                 return (id, String(decoding: made.revealed, as: UTF8.self))
             case .wrongMasterKey: continue
             case .accessKeyTaken, .limitReached: throw AccountError.masterKeyRotating
@@ -61,11 +58,9 @@ extension Accounts {
     /// Deletes an access key.
     ///
     /// - Throws: `.noSuchKey` unless it belongs to the owner.
-    package func deleteAccessKey(
-        _ id: AccessKeyID, of owner: OwnerID, by credential: Credential, deadline: Instant
-    ) async throws {
+    package func deleteAccessKey(_ id: AccessKeyID, of owner: OwnerID) async throws {
         let delete = DeleteOwnAccessKey(id, of: owner)
-        guard try await self.submit(delete, by: credential, deadline: deadline) == .accessKeyDeleted
+        guard try await self.submit(delete) == .accessKeyDeleted
         else { throw AccountError.noSuchKey }
     }
 }

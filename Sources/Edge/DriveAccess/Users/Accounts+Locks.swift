@@ -11,15 +11,17 @@ extension Accounts {
     ///
     /// - Parameter teams: The teams whose drives and shares to visit, or `nil` to visit those of
     ///   the user and all their teams.
-    func revokeLocks(of name: UserName, through teams: [UserName]? = nil, deadline: Instant) async {
-        let deadline = min(deadline, self.environment.now + Self.lockRevocationTimeout)
+    func revokeLocks(of name: UserName, through teams: [UserName]? = nil) async {
+        var brief = self
+        brief.credential = .clusterOperator
+        brief.deadline = min(self.deadline, self.environment.now + Self.lockRevocationTimeout)
         do {
-            let user = try await self.cluster.query(UserQuery(name), deadline: deadline).found
+            let user = try await self.cluster.query(UserQuery(name), deadline: brief.deadline).found
             let remaining = user.flatMap { $0.isDisabled || $0.isRemoved ? nil : $0.teams }
             for principal in teams ?? [name] + (user?.teams.map(\.team) ?? []) {
-                for drive in try await self.drives(editableBy: principal, deadline: deadline) {
+                for drive in try await brief.drives(editableBy: principal) {
                     let revoke = RevokeLocks(of: name, in: drive, keeping: remaining)
-                    _ = try await self.submit(revoke, by: .clusterOperator, deadline: deadline)
+                    _ = try await brief.submit(revoke)
                 }
             }
         } catch {
@@ -30,14 +32,14 @@ extension Accounts {
     private static let lockRevocationTimeout: Duration = .seconds(2)
 
     /// Returns the drives that a user or team owns, and those of their first page of shares.
-    private func drives(
-        editableBy principal: UserName, deadline: Instant
-    ) async throws -> [BucketName] {
-        let shares = try await self.cluster.query(SharesQuery(with: principal), deadline: deadline)
-            .found
+    private func drives(editableBy principal: UserName) async throws -> [BucketName] {
+        let shares = try await self.cluster.query(
+            SharesQuery(with: principal), deadline: self.deadline
+        )
+        .found
         let editable = (shares?.items ?? []).filter { $0.notice.role ?? .viewer >= .editor }
         let drives =
-            try await self.drives(of: principal, deadline: deadline)
+            try await self.drives(of: principal)
             + editable.map(\.notice.item.drive)
         var known: Set<BucketName> = []
         return drives.filter { known.insert($0).inserted }

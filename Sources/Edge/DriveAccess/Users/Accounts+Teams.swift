@@ -7,24 +7,24 @@ import Primitives
 /// Teams, their members and their drives.
 extension Accounts {
     /// Returns all teams that weren't removed, sorted by name.
-    package func teams(deadline: Instant) async throws -> [Team] {
-        try await self.cluster.teams(deadline: deadline).filter { !$0.isRemoved }
+    package func teams() async throws -> [Team] {
+        try await self.cluster.teams(deadline: self.deadline).filter { !$0.isRemoved }
     }
 
     /// Returns a team.
     ///
     /// - Throws: `.noSuchTeam` if it doesn't exist or was removed.
-    package func team(_ name: UserName, deadline: Instant) async throws -> Team {
-        let team = try await self.cluster.query(TeamQuery(name), deadline: deadline).found
+    package func team(_ name: UserName) async throws -> Team {
+        let team = try await self.cluster.query(TeamQuery(name), deadline: self.deadline).found
         guard let team, !team.isRemoved else { throw AccountError.noSuchTeam(name) }
         return team
     }
 
     /// Returns whether a user or team has this name.
-    package func isKnown(_ name: UserName, deadline: Instant) async throws -> Bool {
-        if try await self.exists(name, deadline: deadline) { return true }
+    package func isKnown(_ name: UserName) async throws -> Bool {
+        if try await self.exists(name) { return true }
         do {
-            _ = try await self.team(name, deadline: deadline)
+            _ = try await self.team(name)
             return true
         } catch AccountError.noSuchTeam {
             return false
@@ -34,14 +34,11 @@ extension Accounts {
     /// Creates a team and a drive of the same name.
     ///
     /// - Throws: `.nameTaken` or `.nameReserved` if the name isn't available.
-    package func createTeam(
-        _ name: UserName, quotaBytes: UInt64?, by credential: Credential, deadline: Instant
-    ) async throws {
+    package func createTeam(_ name: UserName, quotaBytes: UInt64?) async throws {
         guard !UserName.reserved.contains(name.text) else { throw AccountError.nameReserved(name) }
-        try await self.withNewKey(for: name.drive, deadline: deadline) {
-            key in
+        try await self.withNewKey(for: name.drive) { key in
             let create = CreateTeam(name, wrappedKey: key, quotaBytes: quotaBytes)
-            switch try await self.submit(create, by: credential, deadline: deadline) {
+            switch try await self.submit(create) {
             case .teamCreated: return true
             case .nameTaken: throw AccountError.nameTaken(name)
             case .limitReached: throw AccountError.masterKeyRotating
@@ -53,11 +50,9 @@ extension Accounts {
     /// Sets a team's display name, or removes it if it is empty.
     ///
     /// - Throws: `.noSuchTeam`.
-    package func renameTeam(
-        _ name: UserName, to displayName: String, by credential: Credential, deadline: Instant
-    ) async throws {
+    package func renameTeam(_ name: UserName, to displayName: String) async throws {
         let rename = RenameTeam(name, to: displayName)
-        guard try await self.submit(rename, by: credential, deadline: deadline) == .teamRenamed
+        guard try await self.submit(rename) == .teamRenamed
         else { throw AccountError.noSuchTeam(name) }
     }
 
@@ -65,17 +60,15 @@ extension Accounts {
     ///
     /// - Throws: `.noSuchTeam`, or `.driveNameTaken` if the name isn't available.
     package func createDrive(
-        _ drive: BucketName, of team: UserName, quotaBytes: UInt64?, by credential: Credential,
-        deadline: Instant
+        _ drive: BucketName, of team: UserName, quotaBytes: UInt64?
     ) async throws {
         guard let name = UserName(drive.text), !UserName.reserved.contains(drive.text) else {
             throw AccountError.driveNameTaken(drive)
         }
-        _ = try await self.team(team, deadline: deadline)
-        try await self.withNewKey(for: name.drive, deadline: deadline) {
-            key in
+        _ = try await self.team(team)
+        try await self.withNewKey(for: name.drive) { key in
             let create = CreateDrive(drive, of: team, wrappedKey: key, quotaBytes: quotaBytes)
-            switch try await self.submit(create, by: credential, deadline: deadline) {
+            switch try await self.submit(create) {
             case .driveCreated: return true
             case .nameTaken: throw AccountError.driveNameTaken(drive)
             case .limitReached: throw AccountError.masterKeyRotating
@@ -87,11 +80,10 @@ extension Accounts {
     /// Calls `use` with a new wrapped key for a drive, and retries if it returns `false` because
     /// the master key changed.
     private func withNewKey(
-        for drive: BucketName, deadline: Instant,
-        _ use: (_ wrappedKey: [UInt8]) async throws -> Bool
+        for drive: BucketName, _ use: (_ wrappedKey: [UInt8]) async throws -> Bool
     ) async throws {
         for _ in 0..<Self.wrappingAttempts {
-            let key = try await self.cluster.generateBucketKey(for: drive, deadline: deadline)
+            let key = try await self.cluster.generateBucketKey(for: drive, deadline: self.deadline)
             if try await use(key.bytes) { return }
         }
         throw AccountError.masterKeyRotating
@@ -103,41 +95,32 @@ extension Accounts {
     /// never misses a member.
     ///
     /// - Throws: `.noSuchUser`, `.noSuchTeam` or `.tooManyMembers`.
-    package func setRole(
-        _ role: DriveRole?, of user: UserName, in team: UserName, by credential: Credential,
-        deadline: Instant
-    ) async throws {
+    package func setRole(_ role: DriveRole?, of user: UserName, in team: UserName) async throws {
         if role != nil {
-            guard try await self.exists(user, deadline: deadline) else {
-                throw AccountError.noSuchUser(user)
-            }
-            try await self.list(user, as: role, in: team, by: credential, deadline: deadline)
-            let drives = try await self.drives(of: team, deadline: deadline)
+            try await self.requireUser(user)
+            try await self.list(user, as: role, in: team)
+            let drives = try await self.drives(of: team)
             try await self.audit(
-                .memberAdded, name: user.text, [.role: AuditDetails.text(role)], in: drives,
-                deadline: deadline)
+                .memberAdded, name: user.text, [.role: AuditDetails.text(role)], in: drives)
         }
         let set = SetMembership(of: user, in: team, as: role)
-        switch try await self.submit(set, by: credential, deadline: deadline) {
+        switch try await self.submit(set) {
         case .membershipSet: break
         // A removed user may still be on the team's list.
         case .noSuchUser: if role != nil { throw AccountError.noSuchUser(user) }
         case .limitReached: throw AccountError.tooManyMembers
         }
         if role ?? .viewer < .editor {
-            await self.revokeLocks(of: user, through: [team], deadline: deadline)
+            await self.revokeLocks(of: user, through: [team])
         }
         if role == nil {
-            try await self.list(user, as: nil, in: team, by: credential, deadline: deadline)
+            try await self.list(user, as: nil, in: team)
         }
     }
 
-    private func list(
-        _ user: UserName, as role: DriveRole?, in team: UserName, by credential: Credential,
-        deadline: Instant
-    ) async throws {
+    private func list(_ user: UserName, as role: DriveRole?, in team: UserName) async throws {
         let list = SetTeamMember(user, as: role, in: team)
-        switch try await self.submit(list, by: credential, deadline: deadline) {
+        switch try await self.submit(list) {
         case .teamMemberSet: return
         case .noSuchTeam: throw AccountError.noSuchTeam(team)
         case .limitReached: throw AccountError.tooManyMembers
@@ -148,30 +131,27 @@ extension Accounts {
     ///
     /// - Parameter heir: The new owner of its drives, or `nil` to delete them with their contents.
     /// - Throws: `.noSuchTeam` if the team or the heir doesn't exist.
-    package func removeTeam(
-        _ name: UserName, heir: UserName?, by credential: Credential, deadline: Instant
-    ) async throws {
+    package func removeTeam(_ name: UserName, heir: UserName?) async throws {
         if let heir {
             guard heir != name else { throw AccountError.heirIsSame(name) }
-            if !(try await self.exists(heir, deadline: deadline)) {
-                _ = try await self.team(heir, deadline: deadline)
+            if !(try await self.exists(heir)) {
+                _ = try await self.team(heir)
             }
         }
-        let team = try await self.team(name, deadline: deadline)
+        let team = try await self.team(name)
         for member in team.members {
-            try await self.setRole(
-                nil, of: member.user, in: name, by: credential, deadline: deadline)
+            try await self.setRole(nil, of: member.user, in: name)
         }
-        let drives = try await self.drives(of: name, deadline: deadline)
+        let drives = try await self.drives(of: name)
         if let heir {
-            try await self.audit(.driveTransferred, name: heir.text, in: drives, deadline: deadline)
+            try await self.audit(.driveTransferred, name: heir.text, in: drives)
         }
         for drive in drives {
             let handOver = TransferDrive(drive, from: name, to: heir)
-            _ = try await self.submit(handOver, by: credential, deadline: deadline)
+            _ = try await self.submit(handOver)
         }
         guard
-            try await self.submit(RemoveTeam(name), by: credential, deadline: deadline)
+            try await self.submit(RemoveTeam(name))
                 == .teamRemoved
         else { throw AccountError.noSuchTeam(name) }
     }

@@ -11,8 +11,8 @@ extension Accounts {
         self.environment.randomBytes(TOTP.secretBytes)
     }
 
-    package func hasTwoFactor(_ user: UserName, deadline: Instant) async throws -> Bool {
-        try await self.cluster.query(TwoFactorQuery(of: user), deadline: deadline).found != nil
+    package func hasTwoFactor(_ user: UserName) async throws -> Bool {
+        try await self.cluster.query(TwoFactorQuery(of: user), deadline: self.deadline).found != nil
     }
 
     /// Turns on two-factor authentication, and returns single-use recovery codes.
@@ -20,8 +20,7 @@ extension Accounts {
     /// - Parameter code: A current code, which proves that the user's app has the secret.
     /// - Throws: `.wrongCode` if the code doesn't match.
     package func setTwoFactor(
-        _ secret: [UInt8], code: String, of user: UserName, by credential: Credential,
-        deadline: Instant
+        _ secret: [UInt8], code: String, of user: UserName
     ) async throws -> [String] {
         let now = self.environment.wallClock
         guard secret.count == TOTP.secretBytes,
@@ -32,12 +31,12 @@ extension Accounts {
         }
         for _ in 0..<Self.wrappingAttempts {
             let made = try await self.cluster.generate(
-                .existing(.twoFactor(user), secret: secret), deadline: deadline)
+                .existing(.twoFactor(user), secret: secret), deadline: self.deadline)
             let factor = TwoFactor(
                 wrappedSecret: made.wrapped, recoveryCodes: recovery.map { TokenHash(of: $0) },
                 lastStep: step)
             let set = SetTwoFactor(factor, of: user)
-            switch try await self.submit(set, by: credential, deadline: deadline) {
+            switch try await self.submit(set) {
             case .twoFactorSet: return recovery
             case .noSuchUser: throw AccountError.noSuchUser(user)
             case .wrongMasterKey: continue
@@ -54,17 +53,12 @@ extension Accounts {
     /// Turns off two-factor authentication, also for a user who has lost their authenticator.
     ///
     /// - Throws: `.noSuchUser`.
-    package func removeTwoFactor(
-        of user: UserName, by credential: Credential, deadline: Instant
-    ) async throws {
-        guard try await self.exists(user, deadline: deadline) else {
-            throw AccountError.noSuchUser(user)
-        }
+    package func removeTwoFactor(of user: UserName) async throws {
+        try await self.requireUser(user)
         try await self.audit(
-            .twoFactorChanged, name: user.text, [.twoFactor: "off"], in: [user.drive],
-            deadline: deadline)
+            .twoFactorChanged, name: user.text, [.twoFactor: "off"], in: [user.drive])
         let set = SetTwoFactor(nil, of: user)
-        guard try await self.submit(set, by: credential, deadline: deadline) == .twoFactorSet else {
+        guard try await self.submit(set) == .twoFactorSet else {
             throw AccountError.noSuchUser(user)
         }
     }

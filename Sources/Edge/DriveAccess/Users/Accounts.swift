@@ -7,6 +7,8 @@ import Primitives
 
 /// Manages users, teams and their credentials, for both the command line and the files API.
 ///
+/// A value serves one operation, all of whose calls share its deadline.
+///
 /// Methods throw `AccountError.forbidden` if the credential doesn't allow the change, and
 /// a `ClusterError` if metadata is unavailable.
 package struct Accounts: Sendable {
@@ -21,6 +23,8 @@ package struct Accounts: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
     private let passwords: PasswordHashing
+    var credential: Credential
+    var deadline: Instant
     /// The client that sent the request, or `nil` for the operator.
     package var origin: RequestOrigin?
     /// The signed-in user who sent the request, for the audit log.
@@ -35,21 +39,24 @@ package struct Accounts: Sendable {
     /// The number of attempts to wrap a new key while the master key is changing.
     static let wrappingAttempts = 5
 
-    package init(environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing) {
+    package init(
+        environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing,
+        by credential: Credential, deadline: Instant
+    ) {
         self.environment = environment
         self.cluster = cluster
         self.passwords = passwords
+        self.credential = credential
+        self.deadline = deadline
     }
 
-    func submit<C: Command>(
-        _ command: C, by credential: Credential, deadline: Instant
-    ) async throws -> C.Outcome {
-        switch credential {
+    func submit<C: Command>(_ command: C) async throws -> C.Outcome {
+        switch self.credential {
         case .clusterOperator:
-            return try await self.cluster.submitWithoutSession(command, deadline: deadline)
+            return try await self.cluster.submitWithoutSession(command, deadline: self.deadline)
         case .signedInUser(let secret):
             let outcome = try await self.cluster.submit(
-                command, with: secret, deadline: deadline
+                command, with: secret, deadline: self.deadline
             ) { [lease] () throws(ClusterError) in try lease?.requireClient() }
             if let outcome {
                 self.lease?.noteWrite()
@@ -64,29 +71,30 @@ package struct Accounts: Sendable {
     /// Operations that grant access to a drive call this before the role or secret is handed out,
     /// so that no such access goes unlogged. The operator's actions are not logged.
     func audit(
-        _ action: AuditAction, name: String, _ details: AuditDetails = [:], in drives: [BucketName],
-        deadline: Instant
+        _ action: AuditAction, name: String, _ details: AuditDetails = [:], in drives: [BucketName]
     ) async throws {
         guard let user, let origin else { return }
         let entry = AuditEntry(
             action, by: user, from: origin, at: self.environment.wallClock, name: name,
             details: details)
         for drive in drives {
-            _ = try await self.cluster.submit(RecordAudit([entry], in: drive), deadline: deadline)
+            _ = try await self.cluster.submit(
+                RecordAudit([entry], in: drive), deadline: self.deadline)
         }
     }
 
     /// Returns the drives that a user or team owns, including transferred ones.
-    func drives(of owner: UserName, deadline: Instant) async throws -> [BucketName] {
-        try await self.cluster.buckets(of: owner.owner, deadline: deadline).filter(\.isDrive).map(
-            \.name)
+    func drives(of owner: UserName) async throws -> [BucketName] {
+        try await self.cluster.buckets(of: owner.owner, deadline: self.deadline).filter(\.isDrive)
+            .map(
+                \.name)
     }
 
     // MARK: Users
 
     /// Returns all users that weren't removed, sorted by name.
-    package func users(deadline: Instant) async throws -> [ListedUser] {
-        try await self.cluster.users(deadline: deadline).filter { !$0.user.isRemoved }
+    package func users() async throws -> [ListedUser] {
+        try await self.cluster.users(deadline: self.deadline).filter { !$0.user.isRemoved }
     }
 
     /// The parameters of a user to create.
@@ -110,31 +118,30 @@ package struct Accounts: Sendable {
     ///
     /// - Throws: `.nameTaken` or `.nameReserved` if the name isn't available, `.badPassword`,
     ///   `.badEmail` or `.emailTaken`.
-    package func create(
-        _ user: NewUser, by credential: Credential, deadline: Instant
-    ) async throws {
+    package func create(_ user: NewUser) async throws {
         let name = user.name
         guard !UserName.reserved.contains(name.text) else { throw AccountError.nameReserved(name) }
         if !user.adoptsOwner {
-            let keys = try await self.cluster.accessKeys(deadline: deadline)
+            let keys = try await self.cluster.accessKeys(deadline: self.deadline)
             // Such a key would have access to the new drive.
             guard !keys.contains(where: { $0.owner == name.owner }) else {
                 throw AccountError.nameTaken(name)
             }
         }
         // Claimed first, so that an address in use doesn't leave a user without a profile.
-        try await self.claimEmail(in: user.changes, for: name, by: credential, deadline: deadline)
+        try await self.claimEmail(in: user.changes, for: name)
         var record: PasswordRecord?
         if let password = user.password { record = try await self.record(of: password) }
         for _ in 0..<Self.wrappingAttempts {
-            let key = try await self.cluster.generateBucketKey(for: name.drive, deadline: deadline)
+            let key = try await self.cluster.generateBucketKey(
+                for: name.drive, deadline: self.deadline)
             let create = CreateUser(
                 name: name, isAdministrator: user.isAdministrator, password: record,
                 wrappedKey: key.bytes, quotaBytes: user.quotaBytes)
-            switch try await self.submit(create, by: credential, deadline: deadline) {
+            switch try await self.submit(create) {
             case .userCreated:
                 guard user.changes != UserChanges() else { return }
-                return try await self.change(name, user.changes, by: credential, deadline: deadline)
+                return try await self.change(name, user.changes)
             case .nameTaken: throw AccountError.nameTaken(name)
             case .limitReached: throw AccountError.masterKeyRotating
             case .wrongMasterKey: continue
@@ -147,60 +154,52 @@ package struct Accounts: Sendable {
     ///
     /// - Throws: `.noSuchUser`, `.badEmail`, `.emailTaken`, or `.lastAdministrator` if no
     ///   administrator would be left.
-    package func change(
-        _ name: UserName, _ changes: UserChanges, by credential: Credential, deadline: Instant
-    ) async throws {
-        guard try await self.exists(name, deadline: deadline) else {
-            throw AccountError.noSuchUser(name)
-        }
+    package func change(_ name: UserName, _ changes: UserChanges) async throws {
+        try await self.requireUser(name)
         if changes.isAdministrator == false || changes.isDisabled == true {
-            try await self.requireOtherAdministrator(name, deadline: deadline)
+            try await self.requireOtherAdministrator(name)
         }
-        try await self.claimEmail(in: changes, for: name, by: credential, deadline: deadline)
+        try await self.claimEmail(in: changes, for: name)
         let change = ChangeUser(name, changes)
-        guard try await self.submit(change, by: credential, deadline: deadline) == .userChanged
-        else {
+        guard try await self.submit(change) == .userChanged else {
             throw AccountError.noSuchUser(name)
         }
-        if changes.isDisabled == true { await self.revokeLocks(of: name, deadline: deadline) }
+        if changes.isDisabled == true { await self.revokeLocks(of: name) }
     }
 
     /// Claims the email address that the changes confirm, if any.
-    private func claimEmail(
-        in changes: UserChanges, for name: UserName, by credential: Credential, deadline: Instant
-    ) async throws {
+    private func claimEmail(in changes: UserChanges, for name: UserName) async throws {
         guard changes.confirmsEmail, let email = changes.email, !email.isEmpty else { return }
         guard let address = EmailAddress(email) else { throw AccountError.badEmail }
-        let claimant = try await self.cluster.query(EmailClaimQuery(address), deadline: deadline)
-            .found
+        let claimant = try await self.cluster.query(
+            EmailClaimQuery(address), deadline: self.deadline
+        )
+        .found
         guard claimant != name else { return }
         if let claimant {
-            let other = try await self.cluster.query(UserQuery(claimant), deadline: deadline).found
+            let other = try await self.cluster.query(UserQuery(claimant), deadline: self.deadline)
+                .found
             guard other?.confirmedEmail != address else { throw AccountError.emailTaken(address) }
         }
         let claim = ClaimEmail(address, for: name, replacing: claimant)
-        guard try await self.submit(claim, by: credential, deadline: deadline) == .emailClaimed
+        guard try await self.submit(claim) == .emailClaimed
         else { throw AccountError.emailTaken(address) }
     }
 
-    package func policy(deadline: Instant) async throws -> AccountPolicy {
-        try await self.cluster.accountPolicy(deadline: deadline)
+    package func policy() async throws -> AccountPolicy {
+        try await self.cluster.accountPolicy(deadline: self.deadline)
     }
 
-    package func changePolicy(
-        _ change: ChangeAccountPolicy, by credential: Credential, deadline: Instant
-    ) async throws {
-        _ = try await self.submit(change, by: credential, deadline: deadline)
+    package func changePolicy(_ change: ChangeAccountPolicy) async throws {
+        _ = try await self.submit(change)
     }
 
     /// Sets the quota of a user's drive in bytes, or removes it if `quotaBytes` is `nil`.
     ///
     /// - Throws: `.noSuchUser`.
-    package func setQuota(
-        _ quotaBytes: UInt64?, of name: UserName, by credential: Credential, deadline: Instant
-    ) async throws {
+    package func setQuota(_ quotaBytes: UInt64?, of name: UserName) async throws {
         do {
-            try await self.setQuota(quotaBytes, of: name.drive, by: credential, deadline: deadline)
+            try await self.setQuota(quotaBytes, of: name.drive)
         } catch AccountError.noSuchDrive {
             throw AccountError.noSuchUser(name)
         }
@@ -209,11 +208,9 @@ package struct Accounts: Sendable {
     /// Sets the quota of any drive in bytes, or removes it if `quotaBytes` is `nil`.
     ///
     /// - Throws: `.noSuchDrive`.
-    package func setQuota(
-        _ quotaBytes: UInt64?, of drive: BucketName, by credential: Credential, deadline: Instant
-    ) async throws {
+    package func setQuota(_ quotaBytes: UInt64?, of drive: BucketName) async throws {
         let set = SetQuota(quotaBytes, of: drive)
-        guard try await self.submit(set, by: credential, deadline: deadline) == .quotaSet else {
+        guard try await self.submit(set) == .quotaSet else {
             throw AccountError.noSuchDrive(drive)
         }
     }
@@ -223,51 +220,49 @@ package struct Accounts: Sendable {
     /// - Parameter heir: The new owner of their drives, or `nil` to delete them with their
     ///   contents.
     /// - Throws: `.noSuchUser` if the user or the heir doesn't exist, or `.lastAdministrator`.
-    package func remove(
-        _ name: UserName, heir: UserName?, by credential: Credential, deadline: Instant
-    ) async throws {
+    package func remove(_ name: UserName, heir: UserName?) async throws {
         if let heir {
             guard heir != name else { throw AccountError.heirIsSame(name) }
-            guard try await self.isKnown(heir, deadline: deadline) else {
+            guard try await self.isKnown(heir) else {
                 throw AccountError.noSuchUser(heir)
             }
         }
-        guard try await self.exists(name, deadline: deadline) else {
-            throw AccountError.noSuchUser(name)
-        }
-        try await self.requireOtherAdministrator(name, deadline: deadline)
-        let user = try await self.cluster.query(UserQuery(name), deadline: deadline).found
+        try await self.requireUser(name)
+        try await self.requireOtherAdministrator(name)
+        let user = try await self.cluster.query(UserQuery(name), deadline: self.deadline).found
         for membership in user?.teams ?? [] {
-            try await self.setRole(
-                nil, of: name, in: membership.team, by: credential, deadline: deadline)
+            try await self.setRole(nil, of: name, in: membership.team)
         }
-        let drives = try await self.drives(of: name, deadline: deadline)
+        let drives = try await self.drives(of: name)
         if let heir {
-            try await self.audit(.driveTransferred, name: heir.text, in: drives, deadline: deadline)
+            try await self.audit(.driveTransferred, name: heir.text, in: drives)
         }
         for drive in drives where drive != name.drive {
             let handOver = TransferDrive(drive, from: name, to: heir)
-            _ = try await self.submit(handOver, by: credential, deadline: deadline)
+            _ = try await self.submit(handOver)
         }
         let remove = RemoveUser(name, heir: heir)
-        guard try await self.submit(remove, by: credential, deadline: deadline) == .userRemoved
-        else {
+        guard try await self.submit(remove) == .userRemoved else {
             throw AccountError.noSuchUser(name)
         }
-        await self.revokeLocks(of: name, deadline: deadline)
+        await self.revokeLocks(of: name)
     }
 
     /// Throws if the user is the only enabled administrator.
-    private func requireOtherAdministrator(_ name: UserName, deadline: Instant) async throws {
-        let administrators = try await self.users(deadline: deadline).map(\.user)
+    private func requireOtherAdministrator(_ name: UserName) async throws {
+        let administrators = try await self.users().map(\.user)
             .filter { $0.isAdministrator && !$0.isDisabled }.map(\.name)
         guard administrators != [name] else { throw AccountError.lastAdministrator(name) }
     }
 
     /// Returns whether a user exists and wasn't removed.
-    package func exists(_ name: UserName, deadline: Instant) async throws -> Bool {
-        let user = try await self.cluster.query(UserQuery(name), deadline: deadline).found
+    package func exists(_ name: UserName) async throws -> Bool {
+        let user = try await self.cluster.query(UserQuery(name), deadline: self.deadline).found
         return user.map { !$0.isRemoved } ?? false
+    }
+
+    func requireUser(_ name: UserName) async throws {
+        guard try await self.exists(name) else { throw AccountError.noSuchUser(name) }
     }
 
     /// The number of display names that are looked up concurrently.
@@ -275,9 +270,7 @@ package struct Accounts: Sendable {
 
     /// Returns the display names of users and teams, omitting those who have none or whose group is
     /// unavailable.
-    package func displayNames(
-        of names: Set<UserName>, deadline: Instant
-    ) async -> [UserName: String] {
+    package func displayNames(of names: Set<UserName>) async -> [UserName: String] {
         await withTaskGroup(of: (UserName, String).self) { group in
             var found: [UserName: String] = [:]
             for (place, name) in names.enumerated() {
@@ -285,7 +278,7 @@ package struct Accounts: Sendable {
                     found[name] = text
                 }
                 group.addTask {
-                    let text = await self.displayName(of: name, deadline: deadline)
+                    let text = await self.displayName(of: name)
                     return (name, text)
                 }
             }
@@ -294,11 +287,11 @@ package struct Accounts: Sendable {
         }
     }
 
-    private func displayName(of name: UserName, deadline: Instant) async -> String {
+    private func displayName(of name: UserName) async -> String {
         do throws(ClusterError) {
-            let user = try await self.cluster.query(UserQuery(name), deadline: deadline).found
+            let user = try await self.cluster.query(UserQuery(name), deadline: self.deadline).found
             if let user { return user.displayName }
-            let team = try await self.cluster.query(TeamQuery(name), deadline: deadline).found
+            let team = try await self.cluster.query(TeamQuery(name), deadline: self.deadline).found
             return team?.displayName ?? ""
         } catch { return "" }
     }
@@ -308,19 +301,15 @@ package struct Accounts: Sendable {
     /// Sets a password, and revokes the user's sessions and access keys.
     ///
     /// - Throws: `.noSuchUser` or `.badPassword`.
-    package func setPassword(
-        _ password: String, of name: UserName, by credential: Credential, deadline: Instant
-    ) async throws {
-        guard try await self.exists(name, deadline: deadline) else {
-            throw AccountError.noSuchUser(name)
-        }
+    package func setPassword(_ password: String, of name: UserName) async throws {
+        try await self.requireUser(name)
         let set = SetPassword(try await self.record(of: password), of: name)
-        guard try await self.submit(set, by: credential, deadline: deadline) == .passwordSet else {
+        guard try await self.submit(set) == .passwordSet else {
             throw AccountError.noSuchUser(name)
         }
         // The operator resets passwords for users who are locked out, so turn off two-factor too.
-        if case .clusterOperator = credential {
-            try await self.removeTwoFactor(of: name, by: credential, deadline: deadline)
+        if case .clusterOperator = self.credential {
+            try await self.removeTwoFactor(of: name)
         }
     }
 
@@ -328,25 +317,20 @@ package struct Accounts: Sendable {
     /// they can set a new password.
     ///
     /// - Throws: `.noSuchUser`.
-    package func invite(
-        _ name: UserName, isReset: Bool = true, by credential: Credential, deadline: Instant
-    ) async throws -> BearerToken {
-        guard try await self.exists(name, deadline: deadline) else {
-            throw AccountError.noSuchUser(name)
-        }
+    package func invite(_ name: UserName, isReset: Bool = true) async throws -> BearerToken {
+        try await self.requireUser(name)
         let secret = BearerToken(
             .invitation, in: name.slot,
             random: self.environment.randomBytes(BearerToken.randomBytes))
         let invite = InviteUser(
             name, token: TokenHash(of: secret.text), lifetimeSeconds: Self.invitationSeconds)
-        guard try await self.submit(invite, by: credential, deadline: deadline) == .userInvited
-        else {
+        guard try await self.submit(invite) == .userInvited else {
             throw AccountError.noSuchUser(name)
         }
         // A new user has no password to reset.
         if isReset {
-            let drives = try await self.drives(of: name, deadline: deadline)
-            try await self.audit(.passwordReset, name: name.text, in: drives, deadline: deadline)
+            let drives = try await self.drives(of: name)
+            try await self.audit(.passwordReset, name: name.text, in: drives)
         }
         return secret
     }
@@ -355,14 +339,15 @@ package struct Accounts: Sendable {
     ///
     /// - Throws: `.invitationExpired` if the token is invalid, or `.badPassword`.
     package func accept(
-        invitation secret: String, of name: UserName, password: String, deadline: Instant
+        invitation secret: String, of name: UserName, password: String
     ) async throws {
         let accept = AcceptInvitation(
             TokenHash(of: secret), of: name, password: try await self.record(of: password))
+        var invited = self
+        invited.credential = .signedInUser(secret: secret)
         let outcome: AcceptInvitation.Outcome
         do {
-            outcome = try await self.submit(
-                accept, by: .signedInUser(secret: secret), deadline: deadline)
+            outcome = try await invited.submit(accept)
         } catch AccountError.forbidden { throw AccountError.invitationExpired }
         guard outcome == .passwordSet else { throw AccountError.invitationExpired }
     }

@@ -74,8 +74,7 @@ enum DriveOperations {
             throw Refusal.invalid("quota_bytes", "quota_bytes is missing")
         }
         let quota = try document.number("quota_bytes")
-        try await request.accounts.setQuota(
-            quota, of: drive, by: request.credential, deadline: request.deadline)
+        try await request.accounts.setQuota(quota, of: drive)
         await request.respond(.noContent)
     }
 

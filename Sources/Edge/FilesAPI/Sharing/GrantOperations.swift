@@ -14,8 +14,7 @@ enum GrantOperations {
         try await self.checkManager(of: file, request)
         let query = GrantsQuery(on: file.path, in: file.drive, for: try request.subject)
         let grants = try await request.drives.all(query, deadline: request.deadline)
-        let names = await request.accounts.displayNames(
-            of: Set(grants.map(\.recipient)), deadline: request.deadline)
+        let names = await request.accounts.displayNames(of: Set(grants.map(\.recipient)))
         let documents = grants.map { grant in
             self.describe(grant, in: file.drive, displayName: names[grant.recipient] ?? "")
         }
@@ -54,8 +53,7 @@ enum GrantOperations {
         if let expires, expires <= request.drives.clusterTime {
             throw Refusal.invalid("expires_at", "The expiration date must be in the future")
         }
-        let deadline = request.deadline
-        let exists = try await request.accounts.isKnown(recipient, deadline: deadline)
+        let exists = try await request.accounts.isKnown(recipient)
         guard exists else { throw AccountError.noSuchUser(recipient) }
         let place = try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).setRole(

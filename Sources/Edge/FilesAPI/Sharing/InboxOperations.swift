@@ -22,7 +22,7 @@ enum InboxOperations {
         }
         let users = entries.map(\.notification).filter { $0.kind != .filesReceived }
             .flatMap(\.actors).compactMap { UserName($0) }
-        let names = await request.accounts.displayNames(of: Set(users), deadline: request.deadline)
+        let names = await request.accounts.displayNames(of: Set(users))
         let documents = entries.map { entry in
             let notification = entry.notification
             return self.describe(

@@ -326,7 +326,7 @@ enum TextbookOperations {
                 guard name.owner != owner else {
                     throw Refusal.invalid(field, "\(name) already owns this file")
                 }
-                let isKnown = try await request.accounts.isKnown(name, deadline: request.deadline)
+                let isKnown = try await request.accounts.isKnown(name)
                 guard isKnown else {
                     throw Refusal.invalid(field, "There is no user or team named \(name)")
                 }

@@ -8,7 +8,7 @@ import HTTPSyntax
 enum AccessKeyOperations {
     static func list(_ request: FilesRequest) async throws {
         let user = try request.user
-        let keys = try await request.accounts.accessKeys(of: user.owner, deadline: request.deadline)
+        let keys = try await request.accounts.accessKeys(of: user.owner)
         let documents = keys.map { AccessKeyDocument(id: $0.id.text, active: $0.state == .active) }
         await request.respond(.ok, DocumentList(documents))
     }
@@ -18,8 +18,7 @@ enum AccessKeyOperations {
         if request.exchange.head.framing != .none, request.exchange.head.contentLength != 0 {
             try await request.document().allow(only: [])
         }
-        let key = try await request.accounts.createAccessKey(
-            for: user.owner, by: request.credential, deadline: request.deadline)
+        let key = try await request.accounts.createAccessKey(for: user.owner)
         await request.respond(.created, NewAccessKeyDocument(id: key.id.text, secret: key.secret))
     }
 
@@ -28,8 +27,7 @@ enum AccessKeyOperations {
         guard let id = AccessKeyID(request.captures[0]) else {
             throw AccountError.noSuchKey
         }
-        try await request.accounts.deleteAccessKey(
-            id, of: user.owner, by: request.credential, deadline: request.deadline)
+        try await request.accounts.deleteAccessKey(id, of: user.owner)
         request.audit(.accessKeyDeleted, name: id.text, in: user.drive)
         await request.respond(.noContent)
     }

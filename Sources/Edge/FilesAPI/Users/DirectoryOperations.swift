@@ -15,8 +15,7 @@ enum DirectoryOperations {
         guard text.utf8.count <= CatalogLimits.userLabelBytes else {
             throw Refusal.invalid("q", "q can have at most \(CatalogLimits.userLabelBytes) bytes")
         }
-        let found = try await request.users.directory.search(
-            text, by: caller, deadline: request.deadline)
+        let found = try await request.users.directory.search(text, by: caller)
         let results = ((found.exact.map { [$0] } ?? []) + found.others).map { entry in
             DirectoryEntryDocument(
                 kind: entry.isTeam ? "team" : "user", name: entry.name.text,
@@ -31,7 +30,7 @@ enum DirectoryOperations {
         guard let address = EmailAddress(try document.requiredText("username")) else {
             return try document.user("username")
         }
-        let user = try await request.users.directory.user(with: address, deadline: request.deadline)
+        let user = try await request.users.directory.user(with: address)
         guard let user else {
             throw Refusal(.notFound, code: "no-such-user", "No user has the address \(address)")
         }
@@ -39,7 +38,7 @@ enum DirectoryOperations {
     }
 
     static func getPolicy(_ request: FilesRequest) async throws {
-        let policy = try await request.accounts.policy(deadline: request.deadline)
+        let policy = try await request.accounts.policy()
         let document = PolicyDocument(
             directory: policy.hasDirectory, requireTwoFactor: policy.requiresTwoFactor)
         await request.respond(.ok, document)
@@ -51,8 +50,7 @@ enum DirectoryOperations {
         let change = ChangeAccountPolicy(
             hasDirectory: try document.choice("directory"),
             requiresTwoFactor: try document.choice("require_two_factor"))
-        try await request.accounts.changePolicy(
-            change, by: request.credential, deadline: request.deadline)
+        try await request.accounts.changePolicy(change)
         request.users.directory.forgetPolicy()
         if let session = request.signedIn?.session { request.users.forget(session.token) }
         var noted: [AccountChange] = []

@@ -32,8 +32,7 @@ enum SessionOperations {
         guard let parent = request.signedIn?.session else { throw Self.noSuchSession }
         let origin = RequestOrigin(
             address: request.address, label: try self.label(document, request))
-        let session = try await request.users.derive(
-            from: parent, origin: origin, deadline: request.deadline)
+        let session = try await request.users.derive(from: parent, origin: origin)
         await request.respond(.created, self.describe(session))
     }
 
@@ -54,7 +53,7 @@ enum SessionOperations {
             label: request.signedIn?.session.label ?? "", address: request.address)
         signIn.code = try document.text("code", limitBytes: 64)
         signIn.existingToken = UserAuthenticator.token(of: request.exchange)
-        _ = try await request.users.signIn(signIn, deadline: request.deadline)
+        _ = try await request.users.signIn(signIn)
     }
 
     /// Returns the session label in the body, or else the user agent.
@@ -80,7 +79,7 @@ enum SessionOperations {
     static func respond(
         signingIn signIn: UserAuthenticator.SignIn, _ request: FilesRequest
     ) async throws {
-        let session = try await request.users.signIn(signIn, deadline: request.deadline)
+        let session = try await request.users.signIn(signIn)
         request.exchange.user = session.user.text
         await request.respond(.created, self.describe(session)) { headers in
             // A scoped session is for an app. The browser that requests it keeps its own.
@@ -98,7 +97,7 @@ enum SessionOperations {
 
     static func list(_ request: FilesRequest) async throws {
         let user = try request.user
-        let sessions = try await request.users.sessions(of: user, deadline: request.deadline)
+        let sessions = try await request.users.sessions(of: user)
         let current = request.signedIn?.session.token
         let documents = sessions.map { session in
             SessionDocument(
@@ -122,7 +121,7 @@ enum SessionOperations {
         // Otherwise a stolen device could sign out those from which the user would revoke it.
         if !isOwn { try await request.require(.recentSignIn) }
         let id = isOwn ? request.signedIn?.session.token.id : request.captures[0]
-        let sessions = try await request.users.sessions(of: user, deadline: request.deadline)
+        let sessions = try await request.users.sessions(of: user)
         guard let session = sessions.first(where: { $0.token.id == id }) else {
             throw Self.noSuchSession
         }

@@ -18,11 +18,11 @@ enum TeamOperations {
     /// Lists the user's teams, or all teams for administrators who don't pass `mine`.
     static func list(_ request: FilesRequest) async throws {
         guard let user = request.signedIn?.user else { throw Refusal.notSignedIn }
-        let deadline = request.deadline
         let seesAll = try request.flag("mine") ? false : try await request.actsAsAdministrator()
-        var teams = seesAll ? try await request.accounts.teams(deadline: deadline) : []
+        let accounts = request.accounts
+        var teams = seesAll ? try await accounts.teams() : []
         for membership in user.teams where !seesAll {
-            teams.append(try await request.accounts.team(membership.team, deadline: deadline))
+            teams.append(try await accounts.team(membership.team))
         }
         let names = await self.displayNames(in: teams, request)
         let documents = teams.map { self.describe($0, displayNames: names) }
@@ -37,7 +37,7 @@ enum TeamOperations {
         {
             throw AccountError.noSuchTeam(name)
         }
-        let team = try await request.accounts.team(name, deadline: request.deadline)
+        let team = try await request.accounts.team(name)
         let names = await self.displayNames(in: [team], request)
         await request.respond(.ok, self.describe(team, displayNames: names))
     }
@@ -46,8 +46,7 @@ enum TeamOperations {
     private static func displayNames(
         in teams: [Team], _ request: FilesRequest
     ) async -> [UserName: String] {
-        await request.accounts.displayNames(
-            of: Set(teams.flatMap(\.members).map(\.user)), deadline: request.deadline)
+        await request.accounts.displayNames(of: Set(teams.flatMap(\.members).map(\.user)))
     }
 
     private static func describe(_ team: Team, displayNames: [UserName: String]) -> TeamDocument {
@@ -67,11 +66,9 @@ enum TeamOperations {
         let quota = try document.number("quota_bytes")
         let title = try UserOperations.label("display_name", document) ?? ""
         do {
-            try await request.accounts.createTeam(
-                name, quotaBytes: quota, by: request.credential, deadline: request.deadline)
+            try await request.accounts.createTeam(name, quotaBytes: quota)
             if !title.isEmpty {
-                try await request.accounts.renameTeam(
-                    name, to: title, by: request.credential, deadline: request.deadline)
+                try await request.accounts.renameTeam(name, to: title)
             }
         } catch {
             var refusal = Refusal(of: error)
@@ -86,16 +83,14 @@ enum TeamOperations {
         let name = try self.name(request)
         guard let title = try UserOperations.label("display_name", try await request.document())
         else { throw Refusal.invalid("display_name", "display_name is missing") }
-        try await request.accounts.renameTeam(
-            name, to: title, by: request.credential, deadline: request.deadline)
+        try await request.accounts.renameTeam(name, to: title)
         await request.respond(.noContent)
     }
 
     static func remove(_ request: FilesRequest) async throws {
         let name = try self.name(request)
         let heir = try UserOperations.heir(request)
-        try await request.accounts.removeTeam(
-            name, heir: heir, by: request.credential, deadline: request.deadline)
+        try await request.accounts.removeTeam(name, heir: heir)
         await request.respond(.noContent)
     }
 
@@ -123,8 +118,7 @@ enum TeamOperations {
     private static func set(
         _ role: DriveRole?, of user: UserName, in team: UserName, _ request: FilesRequest
     ) async throws {
-        try await request.accounts.setRole(
-            role, of: user, in: team, by: request.credential, deadline: request.deadline)
+        try await request.accounts.setRole(role, of: user, in: team)
         // Log it in both the team's drive, for its managers, and the user's.
         if role == nil { request.audit(.memberRemoved, user, in: team.drive) }
         request.audit(.userChanged, team, in: user.drive, details: [.role: AuditDetails.text(role)])
@@ -139,8 +133,7 @@ enum TeamOperations {
             throw Refusal.invalid("name", "name must have \(UserName.rule)")
         }
         let quota = try document.number("quota_bytes")
-        try await request.accounts.createDrive(
-            drive, of: team, quotaBytes: quota, by: request.credential, deadline: request.deadline)
+        try await request.accounts.createDrive(drive, of: team, quotaBytes: quota)
         await request.respond(.created, NameDocument(name: drive.text))
     }
 }

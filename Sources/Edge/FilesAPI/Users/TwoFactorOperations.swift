@@ -9,8 +9,8 @@ import Primitives
 enum TwoFactorOperations {
     static func get(_ request: FilesRequest) async throws {
         let user = try request.user
-        let isOn = try await request.accounts.hasTwoFactor(user, deadline: request.deadline)
-        let policy = try await request.users.directory.policy(deadline: request.deadline)
+        let isOn = try await request.accounts.hasTwoFactor(user)
+        let policy = try await request.users.directory.policy()
         await request.respond(
             .ok, TwoFactorDocument(enabled: isOn, required: policy.requiresTwoFactor))
     }
@@ -32,14 +32,13 @@ enum TwoFactorOperations {
             throw Refusal.invalid("secret", "secret must be the value that POST returned")
         }
         let code = try document.requiredText("code", limitBytes: 64)
-        let recovery = try await request.accounts.setTwoFactor(
-            secret, code: code, of: user, by: request.credential, deadline: request.deadline)
+        let recovery = try await request.accounts.setTwoFactor(secret, code: code, of: user)
         request.audit(.twoFactorChanged, user, details: [.twoFactor: "on"])
         await request.respond(.ok, RecoveryCodesDocument(recoveryCodes: recovery))
     }
 
     static func remove(_ request: FilesRequest) async throws {
-        let policy = try await request.users.directory.policy(deadline: request.deadline)
+        let policy = try await request.users.directory.policy()
         guard !policy.requiresTwoFactor else {
             throw Refusal(
                 .conflict, code: "two-factor-enforced",
@@ -54,8 +53,7 @@ enum TwoFactorOperations {
     }
 
     private static func remove(of user: UserName, _ request: FilesRequest) async throws {
-        try await request.accounts.removeTwoFactor(
-            of: user, by: request.credential, deadline: request.deadline)
+        try await request.accounts.removeTwoFactor(of: user)
         await request.respond(.noContent)
     }
 }

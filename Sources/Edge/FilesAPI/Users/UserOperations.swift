@@ -29,8 +29,7 @@ enum UserOperations {
         let changes = try self.changes(try await request.document())
         var user = signedIn.user
         let name = user.name
-        try await request.accounts.change(
-            name, changes, by: request.credential, deadline: request.deadline)
+        try await request.accounts.change(name, changes)
         request.users.forget(signedIn.session.token)
         request.audit(.userChanged, name, [.profile])
         changes.apply(to: &user)
@@ -43,8 +42,7 @@ enum UserOperations {
         let document = try await request.document()
         let password = try document.requiredText("password")
         try await SessionOperations.reauthenticate(request, by: "current_password", in: document)
-        try await request.accounts.setPassword(
-            password, of: user, by: request.credential, deadline: request.deadline)
+        try await request.accounts.setPassword(password, of: user)
         request.audit(.passwordChanged, user)
         // The two-factor code is now used up, so the client must sign in with the next one.
         guard try document.text("code") == nil else { return await request.respond(.noContent) }
@@ -57,7 +55,7 @@ enum UserOperations {
     // MARK: For administrators
 
     static func list(_ request: FilesRequest) async throws {
-        let users = try await request.accounts.users(deadline: request.deadline)
+        let users = try await request.accounts.users()
         await request.respond(.ok, DocumentList(users.map(self.describe)))
     }
 
@@ -72,12 +70,10 @@ enum UserOperations {
         user.changes.confirmsEmail = user.changes.email != nil
         user.changes.mayCreateBuckets = try document.choice("may_create_buckets")
         let new = user
-        let deadline = request.deadline
-        try await request.accounts.create(new, by: request.credential, deadline: deadline)
+        try await request.accounts.create(new)
         let secret =
             new.password == nil
-            ? try await request.accounts.invite(
-                new.name, isReset: false, by: request.credential, deadline: deadline)
+            ? try await request.accounts.invite(new.name, isReset: false)
             : nil
         request.audit(.userChanged, new.name, [.created])
         let invitation = secret.map { self.describe($0, of: user.name) }
@@ -114,15 +110,13 @@ enum UserOperations {
             throw Refusal(.conflict, code: "is-yourself", "You can't disable yourself")
         }
         let quota = try document.number("quota_bytes")
-        let (final, deadline) = (changes, request.deadline)
-        try await request.accounts.change(name, final, by: request.credential, deadline: deadline)
+        try await request.accounts.change(name, changes)
         if document.has("quota_bytes") {
-            try await request.accounts.setQuota(
-                quota, of: name, by: request.credential, deadline: deadline)
+            try await request.accounts.setQuota(quota, of: name)
         }
         let hasQuota = document.has("quota_bytes")
         request.audit(
-            .userChanged, name, self.noted(final) + (hasQuota ? [.quota] : []),
+            .userChanged, name, self.noted(changes) + (hasQuota ? [.quota] : []),
             details: [.quota: hasQuota ? AuditDetails.text(quota) : nil])
         await request.respond(.noContent)
     }
@@ -144,8 +138,7 @@ enum UserOperations {
             throw Refusal(.conflict, code: "is-yourself", "You can't remove yourself")
         }
         let heir = try self.heir(request)
-        try await request.accounts.remove(
-            name, heir: heir, by: request.credential, deadline: request.deadline)
+        try await request.accounts.remove(name, heir: heir)
         // The account's own log is deleted or transferred with its drive.
         request.audit(.userRemoved, name, in: try request.user.drive)
         await request.respond(.noContent)
@@ -168,8 +161,7 @@ enum UserOperations {
 
     static func invite(_ request: FilesRequest) async throws {
         let name = try self.name(request)
-        let secret = try await request.accounts.invite(
-            name, by: request.credential, deadline: request.deadline)
+        let secret = try await request.accounts.invite(name)
         await request.respond(.created, self.describe(secret, of: name))
     }
 
@@ -186,8 +178,7 @@ enum UserOperations {
         let secret = try document.requiredText("token", limitBytes: 256)
         let password = try document.requiredText("password")
         let label = try SessionOperations.label(document, request)
-        try await request.accounts.accept(
-            invitation: secret, of: name, password: password, deadline: request.deadline)
+        try await request.accounts.accept(invitation: secret, of: name, password: password)
         try await SessionOperations.respond(
             signingIn: UserAuthenticator.SignIn(
                 name: name.text, password: password, label: label,

@@ -78,7 +78,7 @@ extension UserAuthenticator {
         withBasicAuth exchange: APIExchange, label: String
     ) async throws -> SignedInUser? {
         guard let credentials = Self.credentials(of: exchange.head) else {
-            return try await self.user(asking: exchange, deadline: exchange.deadline)
+            return try await self.user(asking: exchange)
         }
         return try await self.user(
             named: credentials.name, password: credentials.password, label: label,

@@ -32,18 +32,21 @@ package final class UserAuthenticator: Sendable {
 
     package init(
         environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing,
-        failures: FailedSignIns
+        failures: FailedSignIns, callTimeout: Duration
     ) {
         self.failures = failures
         self.environment = environment
         self.cluster = cluster
         self.passwords = passwords
-        self.directory = UserDirectory(environment: environment, cluster: cluster)
+        self.directory = UserDirectory(
+            environment: environment, cluster: cluster, callTimeout: callTimeout)
         self.known = TTLCache(
             lifetime: Self.sessionLifetime, maxEntries: Self.maxSessions,
             maxNegativeEntries: Self.maxNegativeEntries)
         self.byPassword = PasswordSessions(salt: environment.randomBytes(16))
     }
+
+    var deadline: Instant { self.directory.deadline }
 
     // MARK: Authenticating
 
@@ -52,11 +55,12 @@ package final class UserAuthenticator: Sendable {
     /// - Parameter allowsSetup: Whether to return a user who `needsTwoFactor` instead of throwing
     ///   403. The caller must then limit what they do.
     package func user(
-        asking exchange: APIExchange, allowsSetup: Bool = false, deadline: Instant
+        asking exchange: APIExchange, allowsSetup: Bool = false, deadline: Instant? = nil
     ) async throws -> SignedInUser? {
         guard let text = Self.token(of: exchange) else { return nil }
         return try await self.user(
-            withToken: text, for: exchange, allowsSetup: allowsSetup, deadline: deadline)
+            withToken: text, for: exchange, allowsSetup: allowsSetup,
+            deadline: deadline ?? self.deadline)
     }
 
     /// Returns the user of a token, or `nil` if it is malformed, expired or revoked.
@@ -129,12 +133,12 @@ package final class UserAuthenticator: Sendable {
 
     /// Returns whether a request's session may take sensitive actions without the password.
     package func isRecentlyAuthenticated(
-        _ session: UserSession, of exchange: APIExchange, deadline: Instant
+        _ session: UserSession, of exchange: APIExchange
     ) async throws -> Bool {
         if session.isRecentlyAuthenticated(at: self.cluster.clock.time) { return true }
         // The user may have just reauthenticated, at any edge.
         self.forget(session.token)
-        let current = try await self.user(asking: exchange, allowsSetup: true, deadline: deadline)
+        let current = try await self.user(asking: exchange, allowsSetup: true)
         return current?.session.isRecentlyAuthenticated(at: self.cluster.clock.time) == true
     }
 
@@ -160,7 +164,7 @@ package final class UserAuthenticator: Sendable {
         guard let header = exchange.head.headers.text("authorization"),
             header.lowercased().hasPrefix("bearer ")
         else { return nil }
-        let signedIn = try await self.user(asking: exchange, deadline: exchange.deadline)
+        let signedIn = try await self.user(asking: exchange)
         guard let signedIn else {
             throw Refusal(.forbidden, "The session has expired or was revoked; sign in again")
         }
@@ -256,7 +260,8 @@ package final class UserAuthenticator: Sendable {
     /// Verifies a password, and creates or reauthenticates a session.
     ///
     /// - Throws: 401 if the password is wrong or a code is needed, or 429 after too many attempts.
-    package func signIn(_ wanted: SignIn, deadline: Instant) async throws -> NewSession {
+    package func signIn(_ wanted: SignIn, deadline: Instant? = nil) async throws -> NewSession {
+        let deadline = deadline ?? self.deadline
         let account = try await self.directory.account(wanted.name, deadline: deadline)
         // An invalid name gets no token, and `verify` refuses it.
         let token = wanted.existingToken ?? account.map { self.makeToken(for: $0.name) } ?? ""
@@ -269,12 +274,12 @@ package final class UserAuthenticator: Sendable {
 
     /// Creates a session for files only, for the user of `parent`.
     package func derive(
-        from parent: UserSession, origin: RequestOrigin, deadline: Instant
+        from parent: UserSession, origin: RequestOrigin
     ) async throws -> NewSession {
         let token = self.makeToken(for: parent.user)
         let command = DeriveUserSession(
             TokenHash(of: token), from: parent.token, of: parent.user, origin: origin)
-        if try await self.cluster.submit(command, deadline: deadline) == .signedIn {
+        if try await self.cluster.submit(command, deadline: self.deadline) == .signedIn {
             return NewSession(token: token, name: command.token, user: parent.user)
         }
         throw Refusal(.protocolSpecific, status: .unauthorized, "The session was revoked")
@@ -369,7 +374,8 @@ package final class UserAuthenticator: Sendable {
     package func forget(_ session: TokenHash) { self.known.forget(session.sha256) }
 
     /// Returns a user's active sessions.
-    package func sessions(of user: UserName, deadline: Instant) async throws -> [UserSession] {
-        try await self.cluster.query(UserSessionsQuery(of: user), deadline: deadline).found ?? []
+    package func sessions(of user: UserName) async throws -> [UserSession] {
+        try await self.cluster.query(UserSessionsQuery(of: user), deadline: self.deadline).found
+            ?? []
     }
 }

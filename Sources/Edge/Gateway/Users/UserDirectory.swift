@@ -55,6 +55,7 @@ package final class UserDirectory: Sendable {
 
     private let environment: any Environment
     private let cluster: ClusterClient
+    private let callTimeout: Duration
     private let policies = TTLCache<Key, AccountPolicy>(
         lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 2,
         maxNegativeEntries: 0)
@@ -62,14 +63,18 @@ package final class UserDirectory: Sendable {
         lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 2,
         maxNegativeEntries: 0)
 
-    init(environment: any Environment, cluster: ClusterClient) {
+    init(environment: any Environment, cluster: ClusterClient, callTimeout: Duration) {
         self.environment = environment
         self.cluster = cluster
+        self.callTimeout = callTimeout
     }
 
-    package func policy(deadline: Instant) async throws -> AccountPolicy {
+    /// The deadline for a call that starts now.
+    var deadline: Instant { self.environment.now + self.callTimeout }
+
+    package func policy(deadline: Instant? = nil) async throws -> AccountPolicy {
         try await self.policies.valueOrStale(
-            .all, in: self.environment, deadline: deadline
+            .all, in: self.environment, deadline: deadline ?? self.deadline
         ) { [cluster] deadline in
             try await cluster.accountPolicy(deadline: deadline)
         } ?? AccountPolicy()
@@ -103,25 +108,25 @@ package final class UserDirectory: Sendable {
     }
 
     /// Returns the user who has a confirmed email address, if any.
-    package func user(with address: EmailAddress, deadline: Instant) async throws -> UserName? {
-        try await self.account(address.text, deadline: deadline)?.user?.name
+    package func user(with address: EmailAddress) async throws -> UserName? {
+        try await self.account(address.text, deadline: self.deadline)?.user?.name
     }
 
     /// Returns the user or team with exactly this name or address, followed by those with a word
     /// that begins with each word of the text. Without the directory, the latter are only the
     /// caller's own teams.
     package func search(
-        _ text: String, by caller: SignedInUser, deadline: Instant
+        _ text: String, by caller: SignedInUser
     ) async throws -> (exact: Entry?, others: [Entry]) {
-        let policy = try await self.policy(deadline: deadline)
+        let policy = try await self.policy(deadline: self.deadline)
         let seesAll =
             policy.hasDirectory || caller.actsAsAdministrator(at: self.cluster.clock.time)
-        var exact = try await self.entry(text, deadline: deadline)
+        var exact = try await self.entry(text, deadline: self.deadline)
         if !seesAll, EmailAddress(text) == nil { exact?.email = "" }
         let words = Self.words(of: text).prefix(Self.maxWords)
         let teams = Set(caller.user.teams.map(\.team))
         var others: [Entry] = []
-        for entry in await self.allEntries(deadline: deadline)
+        for entry in await self.allEntries(deadline: self.deadline)
         where entry.name != exact?.name && (seesAll || teams.contains(entry.name)) {
             guard others.count < Self.maxResults else { break }
             let matches = words.allSatisfy { word in

@@ -62,12 +62,11 @@ struct LoginOperations {
         guard let flow = LoginFlow(pageToken: pageToken),
             flow.isOpen(at: self.environment.wallClock)
         else { throw expired }
-        let approver = try await self.users.approver(of: flow.id, deadline: exchange.deadline)
+        let approver = try await self.users.approver(of: flow.id)
         guard approver == nil else { throw expired }
         let isRemote = !flow.isStarted(from: exchange.clientAddress)
         try await self.show(exchange, for: flow.app, isRemote: isRemote) { signIn in
-            guard try await self.users.approve(flow.id, with: signIn, deadline: exchange.deadline)
-            else { throw expired }
+            guard try await self.users.approve(flow.id, with: signIn) else { throw expired }
             await Self.respond(exchange, LoginPage.done)
         }
     }
@@ -77,7 +76,7 @@ struct LoginOperations {
         guard let flow = LoginFlow(pollToken: token, from: exchange.clientAddress) else {
             return await OCSOperations.respond(exchange, [], .notFound)
         }
-        let session = try await self.users.claim(flow.id, deadline: exchange.deadline)
+        let session = try await self.users.claim(flow.id)
         guard let session else { return await OCSOperations.respond(exchange, [], .notFound) }
         await OCSOperations.respond(
             exchange,
@@ -92,7 +91,7 @@ struct LoginOperations {
     private func redirect(_ exchange: APIExchange) async throws {
         try await self.show(exchange, for: Self.app(of: exchange), isRemote: false) {
             signIn in
-            let new = try await self.users.signIn(signIn, deadline: exchange.deadline)
+            let new = try await self.users.signIn(signIn)
             var headers = exchange.makeHeaders()
             let login = "server:\(exchange.url(of: ""))&user:\(new.user)&password:\(new.token)"
             headers.addChecked("Location", "\(Self.phoneScheme)://login/\(login)")

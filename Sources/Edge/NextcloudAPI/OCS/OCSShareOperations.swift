@@ -277,8 +277,7 @@ import WebDAV
 
     /// Searches the directory for recipients.
     private func recipients(_ text: String) async throws -> JSONValue {
-        let found = try await self.directory.search(
-            text, by: self.request.signedIn, deadline: self.request.deadline)
+        let found = try await self.directory.search(text, by: self.request.signedIn)
         func lists(_ entries: [UserDirectory.Entry]) -> [JSONValue.Member] {
             func list(_ kind: Kind) -> JSONValue {
                 .array(
