@@ -8,9 +8,6 @@ import Primitives
 extension DriveAccess {
     /// The parameters of a link to create.
     package struct NewLink: Sendable {
-        package let path: ItemPath
-        package let drive: BucketName
-        package let subject: Subject
         package var label = ""
         package var title = ""
         /// The link's lifetime, or `nil` if it never expires.
@@ -19,74 +16,7 @@ extension DriveAccess {
         package var password: String?
         package var terms = DriveLinkTerms()
 
-        package init(to path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible) {
-            self.path = path
-            self.drive = drive
-            self.subject = subject.subject
-        }
-    }
-
-    /// Creates a link, and returns its secret token.
-    package func createLink(_ link: NewLink, deadline: Instant) async throws -> BearerToken {
-        let secret = BearerToken(
-            .link, in: link.drive.slot,
-            random: self.environment.randomBytes(BearerToken.randomBytes))
-        let record = try await self.record(of: link.password, for: link.subject)
-        let token = TokenHash(of: secret.text)
-        let drive = try await self.open(link.drive, deadline: deadline)
-        var create = CreateDriveLink(
-            token, to: link.path, in: link.drive, by: link.subject,
-            label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
-        create.terms = link.terms
-        create.title = link.title
-        create.encryptedSecret = AES256GCM.seal(
-            Array(secret.text.utf8), key: Self.key(of: token, in: drive), nonce: Self.secretNonce)
-        _ = try await self.change(create, deadline: deadline)
-        return secret
-    }
-
-    /// Decrypts the secrets of links, and records that in the drive's audit log first.
-    ///
-    /// - Parameter links: Links of this drive that its group has just listed for the subject, which
-    ///   it does only for managers, each with its item. At most `auditEntriesPerCommand`.
-    package func revealSecrets(
-        of links: [(link: DriveLink, item: Item)], in drive: BucketName, to subject: Subject,
-        deadline: Instant
-    ) async throws -> [TokenHash: String] {
-        guard !links.isEmpty else { return [:] }
-        let bucket = try await self.open(drive, deadline: deadline)
-        var (secrets, entries) = ([TokenHash: String](), [AuditEntry]())
-        for (link, item) in links {
-            let encrypted = link.encryptedSecret
-            let key = Self.key(of: link.token, in: bucket)
-            guard let secret = AES256GCM.open(encrypted[...], key: key, nonce: Self.secretNonce)
-            else { throw AccessError.broken("the secret of link \(link.token) can't be decrypted") }
-            secrets[link.token] = String(decoding: secret, as: UTF8.self)
-            guard let origin = subject.origin else { continue }
-            entries.append(
-                AuditEntry(
-                    .linkCopied, by: subject.user, from: origin, at: self.environment.wallClock,
-                    item: item.number,
-                    name: item.number == .root ? drive.text : item.name.description))
-        }
-        _ = try await self.submit(RecordAudit(entries, in: drive), deadline: deadline)
-        return secrets
-    }
-
-    /// The nonce can be constant, because each link has its own key, which encrypts one secret.
-    private static let secretNonce = [UInt8](repeating: 0, count: AES256GCM.nonceSizeBytes)
-
-    private static func key(of link: TokenHash, in drive: OpenBucket) -> SymmetricKey {
-        drive.key(for: Array("link secret".utf8) + link.sha256)
-    }
-
-    func record(of password: String?, for subject: Subject) async throws -> PasswordRecord? {
-        guard let password else { return nil }
-        guard let record = await self.passwords.record(of: password, from: subject.origin?.address)
-        else {
-            throw AccessError.unavailable("too many passwords are being hashed")
-        }
-        return record
+        package init() {}
     }
 
     /// Counts a step of a download against the link's limit. Returns `false` if it would exceed the

@@ -4,34 +4,6 @@ import Primitives
 
 /// Restoring items from the trash.
 extension DriveAccess {
-    /// The maximum number of names to try if a restored item's name is taken.
-    private static let maxNames = 100
-
-    /// Restores an item from the trash, and adds "(restored)" to its name if that is taken.
-    ///
-    /// - Throws: `DriveRefusal.noSuchItem` if the item isn't in the trash.
-    package func restore(
-        _ item: DriveItem, by subject: Subject, deadline: Instant
-    ) async throws -> LocatedItem {
-        let path = ItemPath(from: item.number)
-        let found = try await self.find(path, in: item.drive, for: subject, deadline: deadline)
-        guard !found.place.isPresent else { throw DriveRefusal.noSuchItem }
-        let drive = self.drive(item.drive, for: subject, deadline: deadline)
-        for count in 0..<Self.maxNames {
-            let mark = count == 0 ? "" : count == 1 ? " (restored)" : " (restored \(count))"
-            guard let name = found.item.name.with(mark, isFolder: found.item.isFolder) else {
-                break
-            }
-            do {
-                return try await drive.restore(found.place, as: name)
-            } catch {
-                // A concurrent request has restored it.
-                if error as? DriveRefusal == .changed { throw DriveRefusal.noSuchItem }
-                guard error as? DriveRefusal == .nameTaken else { throw error }
-            }
-        }
-        throw DriveRefusal.nameTaken
-    }
 
     /// Restores many items, with a result that doesn't depend on their order. Folders are restored
     /// before their contents, and if several items have the same path, the one deleted last gets
@@ -62,25 +34,51 @@ extension DriveAccess {
         var results = items.map { Result<LocatedItem, any Error>.success($0.place) }
         for (_, round) in rounds.sorted(by: { $0.key < $1.key }) {
             let restored = await Self.concurrently(round) { index in
-                try await self.restoreUnlessPresent(
-                    DriveItem(items[index].place.item.number, in: items[index].drive), by: subject,
-                    deadline: self.environment.now + stepTimeout)
+                let deadline = self.environment.now + stepTimeout
+                return try await self.drive(items[index].drive, for: subject, deadline: deadline)
+                    .restoreUnlessPresent(items[index].place.item.number)
             }
             for (index, result) in zip(round, restored) { results[index] = result }
         }
         return results
     }
+}
 
-    private func restoreUnlessPresent(
-        _ item: DriveItem, by subject: Subject, deadline: Instant
-    ) async throws -> LocatedItem {
+extension DriveHandle {
+    /// The maximum number of names to try if a restored item's name is taken.
+    private static let maxNames = 100
+
+    /// Restores an item from the trash, and adds "(restored)" to its name if that is taken.
+    ///
+    /// - Throws: `DriveRefusal.noSuchItem` if the item isn't in the trash.
+    package func restore(_ item: ItemNumber) async throws -> LocatedItem {
+        let found = try await self.find(ItemPath(from: item))
+        guard !found.place.isPresent else { throw DriveRefusal.noSuchItem }
+        // All attempts share one deadline.
+        let deadline = self.deadline()
+        let drive = self.access.drive(self.name, for: self.subject, deadline: deadline)
+        for count in 0..<Self.maxNames {
+            let mark = count == 0 ? "" : count == 1 ? " (restored)" : " (restored \(count))"
+            guard let name = found.item.name.with(mark, isFolder: found.item.isFolder) else {
+                break
+            }
+            do {
+                return try await drive.restore(found.place, as: name)
+            } catch DriveRefusal.changed {
+                // A concurrent request has restored it.
+                throw DriveRefusal.noSuchItem
+            } catch DriveRefusal.nameTaken { continue }
+        }
+        throw DriveRefusal.nameTaken
+    }
+
+    fileprivate func restoreUnlessPresent(_ item: ItemNumber) async throws -> LocatedItem {
         do {
-            return try await self.restore(item, by: subject, deadline: deadline)
+            return try await self.restore(item)
         } catch {
             guard error as? DriveRefusal == .noSuchItem else { throw error }
             // It was restored with its folder, or by a request whose response was lost.
-            let found = try await self.find(
-                ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline)
+            let found = try await self.find(ItemPath(from: item))
             guard found.place.isPresent else { throw error }
             return found.place
         }

@@ -1,18 +1,19 @@
 import Catalog
+import Cryptography
+import IORuntime
+import ObjectAccess
 import Primitives
 
 /// The grants and share links of a drive.
 extension DriveHandle {
     /// Returns the grants that apply to an item, or all of the drive's if `path` is `nil`.
     package func grants(on path: ItemPath?) async throws -> [ItemGrant] {
-        try await self.access.all(
-            GrantsQuery(on: path, in: self.name, for: self.subject), deadline: self.deadline())
+        try await self.all(GrantsQuery(on: path, in: self.name, for: self.subject))
     }
 
     /// Returns the links to all items of the drive.
     package func allLinks() async throws -> [DriveLink] {
-        try await self.access.all(
-            AllDriveLinksQuery(in: self.name, for: self.subject), deadline: self.deadline())
+        try await self.all(AllDriveLinksQuery(in: self.name, for: self.subject))
     }
 
     /// Returns the links to an item, with their states. The subject must be a manager.
@@ -64,17 +65,82 @@ extension DriveHandle {
     ) async throws {
         var changes = changes
         if let password {
-            changes.password = NewSetting(
-                try await self.access.record(of: password.value, for: self.subject))
+            changes.password = NewSetting(try await self.record(of: password.value))
         }
-        _ = try await self.access.change(
-            ChangeDriveLink(link.token, in: self.name, by: self.subject, changes),
-            deadline: self.deadline())
+        _ = try await self.change(
+            ChangeDriveLink(link.token, in: self.name, by: self.subject, changes))
     }
 
     /// Revokes a link. Returns `false` if there is no such link.
     package func revoke(_ link: DriveLink) async throws -> Bool {
         let delete = DeleteDriveLink(link.token, in: self.name, by: self.subject)
-        return try await self.access.submit(delete, deadline: self.deadline()) == .linkDeleted
+        return try await self.submit(delete) == .linkDeleted
+    }
+
+    /// Creates a link, and returns its secret token.
+    package func createLink(_ link: DriveAccess.NewLink, to path: ItemPath) async throws
+        -> BearerToken
+    {
+        let secret = BearerToken(
+            .link, in: self.name.slot,
+            random: self.access.environment.randomBytes(BearerToken.randomBytes))
+        let record = try await self.record(of: link.password)
+        let token = TokenHash(of: secret.text)
+        let drive = try await self.open()
+        var create = CreateDriveLink(
+            token, to: path, in: self.name, by: self.subject,
+            label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
+        create.terms = link.terms
+        create.title = link.title
+        create.encryptedSecret = AES256GCM.seal(
+            Array(secret.text.utf8), key: Self.key(of: token, in: drive), nonce: Self.secretNonce)
+        _ = try await self.change(create)
+        return secret
+    }
+
+    /// Decrypts the secrets of links, and records that in the drive's audit log first.
+    ///
+    /// - Parameter links: Links of this drive that its group has just listed for the subject, which
+    ///   it does only for managers, each with its item. At most `auditEntriesPerCommand`.
+    package func revealSecrets(
+        of links: [(link: DriveLink, item: Item)]
+    ) async throws -> [TokenHash: String] {
+        guard !links.isEmpty else { return [:] }
+        let bucket = try await self.open()
+        var (secrets, entries) = ([TokenHash: String](), [AuditEntry]())
+        for (link, item) in links {
+            let encrypted = link.encryptedSecret
+            let key = Self.key(of: link.token, in: bucket)
+            guard let secret = AES256GCM.open(encrypted[...], key: key, nonce: Self.secretNonce)
+            else { throw AccessError.broken("the secret of link \(link.token) can't be decrypted") }
+            secrets[link.token] = String(decoding: secret, as: UTF8.self)
+            guard let origin = self.subject.origin else { continue }
+            entries.append(
+                AuditEntry(
+                    .linkCopied, by: self.subject.user, from: origin,
+                    at: self.access.environment.wallClock,
+                    item: item.number,
+                    name: item.number == .root ? self.name.text : item.name.description))
+        }
+        _ = try await self.submit(RecordAudit(entries, in: self.name))
+        return secrets
+    }
+
+    /// The nonce can be constant, because each link has its own key, which encrypts one secret.
+    private static let secretNonce = [UInt8](repeating: 0, count: AES256GCM.nonceSizeBytes)
+
+    private static func key(of link: TokenHash, in drive: OpenBucket) -> SymmetricKey {
+        drive.key(for: Array("link secret".utf8) + link.sha256)
+    }
+
+    private func record(of password: String?) async throws -> PasswordRecord? {
+        guard let password else { return nil }
+        guard
+            let record = await self.access.passwords.record(
+                of: password, from: self.subject.origin?.address)
+        else {
+            throw AccessError.unavailable("too many passwords are being hashed")
+        }
+        return record
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import IORuntime
+import ObjectAccess
 import Primitives
 
 /// The operations on the items of one drive, on behalf of one user.
@@ -38,8 +39,23 @@ package struct DriveHandle {
 
     /// Returns the user's resumable uploads.
     package func uploads() async throws -> [FileUpload] {
-        try await self.access.all(
-            FileUploadsQuery(of: self.subject.user, in: self.name), deadline: self.deadline())
+        try await self.all(FileUploadsQuery(of: self.subject.user, in: self.name))
+    }
+
+    /// Returns a file's old versions.
+    package func versions(of path: ItemPath) async throws -> [FileVersion] {
+        try await self.all(FileVersionsQuery(of: path, in: self.name, for: self.subject))
+    }
+
+    /// Returns the drive's bucket, with its key. This checks no permission.
+    package func open() async throws -> OpenBucket {
+        try await self.access.open(self.name, deadline: self.deadline())
+    }
+
+    /// Opens content that `find` has returned.
+    package func read(_ object: FoundObject, on loop: any EventLoop) async throws -> ObjectReader {
+        try await self.access.objects.read(
+            object, in: self.name, on: loop, deadline: self.deadline())
     }
 
     /// Returns the drive's quota and usage, and the user's role in it.
@@ -236,7 +252,7 @@ package struct DriveHandle {
     /// Cancels a client's requests that are still on their way, and returns its new epoch.
     package func fence(_ writer: UInt64, at path: ItemPath) async throws -> UInt64 {
         let command = FenceWriter(writer, at: path, in: self.name, by: self.subject)
-        switch try await self.access.submit(command, deadline: self.deadline()) {
+        switch try await self.submit(command) {
         case .writerFenced(let epoch): return epoch
         case .noSuchItem: throw DriveRefusal.noSuchItem
         }
@@ -273,7 +289,17 @@ package struct DriveHandle {
                 precondition: precondition))
     }
 
-    private func query<Q: Query>(_ query: Q) async throws -> Q.Answer {
+    func all<Q: PagedQuery, Element>(
+        _ query: Q
+    ) async throws -> [Element] where Q.Answer == Page<Element, KeySuffix> {
+        try await self.access.all(query, deadline: self.deadline())
+    }
+
+    func submit<C: Command>(_ command: C) async throws -> C.Outcome {
+        try await self.access.submit(command, deadline: self.deadline())
+    }
+
+    func query<Q: Query>(_ query: Q) async throws -> Q.Answer {
         try await self.access.query(query, deadline: self.deadline())
     }
 

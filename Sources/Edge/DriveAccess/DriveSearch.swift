@@ -91,8 +91,9 @@ package struct DriveSearch: Sendable {
             (recipient) async throws -> [DriveItem] in
             var subject = Subject(self.subject.user)
             subject.teams = self.subject.teams.filter { $0.team == recipient }
-            let drives = try await self.drives.teamDrives(of: subject, deadline: deadline)
-            let shares = try await self.drives.shares(with: subject, deadline: deadline)
+            let user = UserDrives(of: subject, self.drives, deadline: deadline)
+            let drives = try await user.teamDrives()
+            let shares = try await user.shares()
             return drives.map { DriveItem(.root, in: $0) }
                 + shares.filter { $0.notice.recipient == recipient && $0.state != .declined }
                 .map(\.notice.item)

@@ -68,20 +68,16 @@ package struct MassDeletion: Equatable, Sendable {
     }
 }
 
-extension DriveAccess {
+extension DriveHandle {
     /// How far back to search.
     private static let lookBack: Duration = .seconds(-7 * 86_400)
     private static let maxEntries = 10_000
 
     /// Returns a drive's mass deletions of the last week. They are derived from the trash, so
     /// detection adds no cost to deleting.
-    package func massDeletions(
-        in drive: BucketName, for subject: some SubjectConvertible, deadline: Instant
-    ) async throws -> [MassDeletion] {
-        let use = try await self.query(DriveQuery(drive, for: subject), deadline: deadline)
-        let trash = try await self.trash(
-            of: drive, for: subject, since: self.environment.wallClock + Self.lookBack,
-            deadline: deadline)
+    package func massDeletions() async throws -> [MassDeletion] {
+        let use = try await self.usage()
+        let trash = try await self.trash(since: self.access.environment.wallClock + Self.lookBack)
         let entries = trash.compactMap { place -> MassDeletion.Entry? in
             guard case .deleted(let time, let user) = place.item.state else { return nil }
             return MassDeletion.Entry(at: time, items: place.item.count, by: user)
@@ -91,14 +87,12 @@ extension DriveAccess {
     }
 
     /// Returns the trash entries deleted since a time, newest first, up to about `maxEntries`.
-    private func trash(
-        of drive: BucketName, for subject: some SubjectConvertible, since: Timestamp,
-        deadline: Instant
-    ) async throws -> [LocatedItem] {
+    private func trash(since: Timestamp) async throws -> [LocatedItem] {
+        let deadline = self.deadline()
         var (found, after) = ([LocatedItem](), TrashPosition?.none)
         while found.count < Self.maxEntries {
-            let page = try await self.query(
-                TrashQuery(of: drive, for: subject, after: after), deadline: deadline)
+            let page = try await self.access.query(
+                TrashQuery(of: self.name, for: self.subject, after: after), deadline: deadline)
             found += page.items.prefix { $0.item.wasDeleted(since: since) }
             guard let next = page.next, next.deleted >= since else { break }
             after = next
@@ -112,15 +106,12 @@ extension DriveAccess {
     /// - Returns: The numbers of trash entries that were and weren't restored, and whether the
     ///   search stopped at `maxEntries`.
     package func restoreAll(
-        in drive: BucketName, since: Timestamp, until: Timestamp, by subject: Subject,
-        stepTimeout: Duration
+        since: Timestamp, until: Timestamp, stepTimeout: Duration
     ) async throws -> (restored: Int, failed: Int, isTruncated: Bool) {
-        let trash = try await self.trash(
-            of: drive, for: subject, since: since, deadline: self.environment.now + stepTimeout
-        )
+        let trash = try await self.trash(since: since)
         let deleted = trash.filter { !$0.item.wasDeleted(since: until + .milliseconds(1)) }
-        let results = await self.restore(
-            deleted.map { ($0, drive) }, by: subject, stepTimeout: stepTimeout)
+        let results = await self.access.restore(
+            deleted.map { ($0, self.name) }, by: self.subject, stepTimeout: stepTimeout)
         let restored = results.count { if case .success = $0 { true } else { false } }
         return (restored, results.count - restored, trash.count >= Self.maxEntries)
     }

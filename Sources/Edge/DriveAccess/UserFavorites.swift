@@ -5,28 +5,24 @@ import Primitives
 
 /// Reads and changes one user's favorites.
 package struct UserFavorites: Sendable {
-    private let drives: DriveAccess
-    private let subject: Subject
-    private let deadline: Instant
+    private let user: UserDrives
 
-    package init(of subject: Subject, _ drives: DriveAccess, deadline: Instant) {
-        self.drives = drives
-        self.subject = subject
-        self.deadline = deadline
-    }
+    package init(_ user: UserDrives) { self.user = user }
 
     /// Returns all favorites, newest first, including those that the user can no longer see.
     package func items() async throws -> [DriveItem] {
-        try await self.drives.query(FavoritesQuery(of: self.subject.user), deadline: self.deadline)
-            .items
+        try await self.user.access.query(
+            FavoritesQuery(of: self.user.subject.user), deadline: self.user.deadline
+        )
+        .items
     }
 
     /// Looks up each favorite. A result is a refusal if the user can no longer see the item.
     package func places() async throws -> [(DriveItem, Result<LocatedItem, any Error>)] {
         let items = try await self.items()
-        let deadline = min(self.deadline, self.drives.environment.now + DriveSearch.groupTimeout)
-        let places = await self.drives.find(items, for: self.subject, deadline: deadline)
-        return Array(zip(items, places))
+        var user = self.user
+        user.deadline = min(user.deadline, user.access.environment.now + DriveSearch.groupTimeout)
+        return Array(zip(items, await user.find(items)))
     }
 
     /// Adds an item. If the list is full, items that the user can no longer see are dropped.
@@ -47,8 +43,8 @@ package struct UserFavorites: Sendable {
     private func change(
         adding item: DriveItem?, removing removed: [DriveItem]
     ) async throws -> Bool {
-        let change = ChangeFavorites(of: self.subject, adding: item, removing: removed)
-        let outcome = try await self.drives.submit(change, deadline: self.deadline)
+        let change = ChangeFavorites(of: self.user.subject, adding: item, removing: removed)
+        let outcome = try await self.user.access.submit(change, deadline: self.user.deadline)
         if outcome == .forbidden { throw DriveRefusal.forbidden }
         return outcome == .favoritesChanged
     }

@@ -24,6 +24,16 @@ extension DriveRequest {
         return self.drives.drive(name, for: try self.subject, deadline: exchange.deadline)
     }
 
+    /// The user's shares and team drives, for one operation that starts now.
+    package var userDrives: UserDrives {
+        get throws { UserDrives(of: try self.subject, self.drives, deadline: self.deadline) }
+    }
+
+    /// Submits a command and returns its outcome.
+    package func submit<C: Command>(_ command: C) async throws -> C.Outcome {
+        try await self.drives.submit(command, deadline: self.deadline)
+    }
+
     /// Runs a query on the group of a drive or user.
     package func query<Q: Query>(_ query: Q) async throws -> Q.Answer {
         try await self.drives.query(query, deadline: self.deadline)

@@ -22,17 +22,19 @@ extension WebUI {
                 request.secret, address: exchange.auditAddress(exchange.clientAddress),
                 deadline: exchange.deadline)
         }
-        guard let opened = found else { throw Self.linkNotFound }
-        let link = opened.link
+        guard let found else { throw Self.linkNotFound }
+        let link = found.link
+        let opened = LinkVisit(
+            exchange: exchange, drives: self.drives, link: link, subject: found.subject)
         guard try await self.checkPassword(of: link, request, exchange) else { return }
         self.drives.requireLink(link, secret: request.secret)
         switch (exchange.head.method, link.terms.role) {
         case (.get, .uploader), (.head, .uploader):
-            try await self.checkAcceptsUploads(opened, exchange)
+            try await self.checkAcceptsUploads(opened)
             await Self.respond(Self.uploadPage(of: link).fileRequest(at: request.root), exchange)
         case (.get, _), (.head, _): try await self.open(opened, request, exchange)
         case (.post, .uploader), (.post, .editor):
-            try await self.checkAcceptsUploads(opened, exchange)
+            try await self.checkAcceptsUploads(opened)
             try await self.receiveFiles(opened, at: request.root, exchange)
         case (.put, .uploader) where request["upload"] != nil:
             try await self.receiveResumably(opened, request, exchange)
@@ -56,16 +58,15 @@ extension WebUI {
     }
 
     private func open(
-        _ opened: DriveAccess.OpenedLink, _ request: LinkRequest, _ exchange: APIExchange
+        _ opened: LinkVisit, _ request: LinkRequest, _ exchange: APIExchange
     ) async throws {
         let link = opened.link
         guard let names = request.names else { throw Self.fileNotFound }
         let found: FoundItem
         do {
             found = try await self.hidingRefusals(as: Self.fileNotFound) {
-                try await self.drives.find(
-                    ItemPath(from: link.item.number, names), in: link.item.drive,
-                    for: opened.subject, withBytes: true, deadline: exchange.deadline)
+                try await opened.drive.find(
+                    ItemPath(from: link.item.number, names), withBytes: true)
             }
         } catch {
             guard error as? Refusal == Self.fileNotFound, let path = request.pathWithoutPunctuation
@@ -97,8 +98,7 @@ extension WebUI {
     }
 
     private func sendContent(
-        of found: FoundItem, _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
-        _ exchange: APIExchange
+        of found: FoundItem, _ opened: LinkVisit, _ request: LinkRequest, _ exchange: APIExchange
     ) async throws {
         let (drive, subject) = (opened.link.item.drive, opened.subject)
         guard let sums = found.item.sums else {
@@ -120,8 +120,7 @@ extension WebUI {
     }
 
     private func sendPage(
-        of found: FoundItem, _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
-        _ exchange: APIExchange
+        of found: FoundItem, _ opened: LinkVisit, _ request: LinkRequest, _ exchange: APIExchange
     ) async throws {
         let (link, item) = (opened.link, found.item)
         // Downloads in progress can still resume, but no button on a page would work.
@@ -131,7 +130,7 @@ extension WebUI {
         var page = LinkPage(
             title: Self.name(of: item, in: link.item.drive),
             origin: "Shared by \(link.creator.text)",
-            folders: try await self.folders(above: request.names ?? [], urls, opened, exchange),
+            folders: try await self.folders(above: request.names ?? [], urls, opened),
             cacheOrigin: self.cacheOrigin(for: link, exchange))
         guard item.isFolder else {
             if link.hasPreviews, link.password == nil {
@@ -148,10 +147,8 @@ extension WebUI {
         let after = request["after"].flatMap { Base64.decodeForURL($0) }
             .flatMap { CatalogLimits.itemKeyBytes.contains($0.count) ? $0 : nil }
         let children = try await self.hidingRefusals {
-            try await self.drives.drive(
-                link.item.drive, for: opened.subject, deadline: exchange.deadline
-            )
-            .page(of: ItemPath(from: item.number), after: after, limit: Self.childrenPerPage)
+            try await opened.drive.page(
+                of: ItemPath(from: item.number), after: after, limit: Self.childrenPerPage)
         }
         let body = page.folder(
             children, at: url, hasPreviews: link.hasPreviews,
@@ -176,15 +173,12 @@ extension WebUI {
 
     /// Returns the breadcrumbs from the shared item to the parent of a path.
     private func folders(
-        above path: [ItemName], _ urls: [String], _ opened: DriveAccess.OpenedLink,
-        _ exchange: APIExchange
+        above path: [ItemName], _ urls: [String], _ opened: LinkVisit
     ) async throws -> [LinkPage.Folder] {
         guard !path.isEmpty else { return [] }
         let drive = opened.link.item.drive
         let top = try await self.hidingRefusals {
-            try await self.drives.find(
-                ItemPath(from: opened.link.item.number), in: drive, for: opened.subject,
-                deadline: exchange.deadline)
+            try await opened.drive.find(ItemPath(from: opened.link.item.number))
         }
         let names = [Self.name(of: top.item, in: drive)] + path.dropLast().map(\.description)
         return zip(names, urls).map { LinkPage.Folder(name: $0, url: $1) }
@@ -196,31 +190,28 @@ extension WebUI {
 
     /// Reads the beginning of a file as text. Returns `nil` for binary content.
     private func readText(
-        _ found: FoundItem, _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
+        _ found: FoundItem, _ opened: LinkVisit, _ exchange: APIExchange
     ) async throws -> LinkPage.Text? {
         let drive = opened.link.item.drive
         guard let object = found.object else { return nil }
         self.drives.reads.note(found.item, in: drive, by: opened.subject, on: exchange.loop)
         var bytes: [UInt8] = []
-        let reader = try await self.drives.objects.read(
-            object, in: drive, on: exchange.loop, deadline: exchange.deadline)
+        let reader = try await opened.drive.read(object, on: exchange.loop)
         reader.restrict(to: 0..<Self.maxTextBytes)
         while let next = try await reader.next() { bytes += next }
         return LinkPage.Text(bytes, isComplete: object.head.size <= Self.maxTextBytes)
     }
 
     private func sendThumbnail(
-        of file: Item, _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
-        _ exchange: APIExchange
+        of file: Item, _ opened: LinkVisit, _ request: LinkRequest, _ exchange: APIExchange
     ) async throws {
         let missing = Refusal(.noSuchKey, "This file has no thumbnail")
         guard opened.link.hasPreviews else { throw missing }
         let drive = opened.link.item.drive
         let size = request["size"].flatMap { ThumbnailSize(name: $0) } ?? .small
         let thumbnail = try await self.hidingRefusals {
-            try await self.drives.thumbnail(
-                of: ItemPath(from: file.number), size: size, in: drive, for: opened.subject,
-                on: exchange.loop, deadline: exchange.deadline)
+            try await opened.drive.thumbnail(
+                of: ItemPath(from: file.number), size: size, on: exchange.loop)
         }
         guard let thumbnail else { throw missing }
         var response = ObjectResponse()

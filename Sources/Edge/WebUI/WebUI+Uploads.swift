@@ -22,24 +22,17 @@ extension WebUI {
     }
 
     /// Throws `linkNotFound` if the link can no longer be used to upload.
-    func checkAcceptsUploads(
-        _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
-    ) async throws {
+    func checkAcceptsUploads(_ opened: LinkVisit) async throws {
         let item = opened.link.item
         let refusal = try await self.hidingRefusals {
-            try await self.drives.drive(
-                item.drive, for: opened.subject, deadline: exchange.deadline
-            )
-            .refusalOfUpload(to: ItemPath(from: item.number))
+            try await opened.drive.refusalOfUpload(to: ItemPath(from: item.number))
         }
         guard refusal == nil || refusal == .quotaExceeded else { throw Self.linkNotFound }
     }
 
     // MARK: Forms
 
-    func receiveFiles(
-        _ opened: DriveAccess.OpenedLink, at root: String, _ exchange: APIExchange
-    ) async throws {
+    func receiveFiles(_ opened: LinkVisit, at root: String, _ exchange: APIExchange) async throws {
         guard let files = FormFiles(exchange) else {
             throw Refusal(.invalidRequest, "Upload files as multipart/form-data")
         }
@@ -55,8 +48,7 @@ extension WebUI {
                 upload.details.sender = Self.sender(named: files.fields["sender"])
             }
             do {
-                _ = try await self.drives.store(
-                    files, upload, on: exchange.loop, deadline: exchange.deadline)
+                _ = try await opened.store(files, upload)
             } catch { throw Self.refusalForVisitor(error) }
             names.append(name)
         }
@@ -81,7 +73,7 @@ extension WebUI {
     /// All senders act as the link's creator, and upload IDs can be guessed. So an upload belongs
     /// to whoever knows the `Upload-Key` from which its fingerprint was derived.
     func receiveResumably(
-        _ opened: DriveAccess.OpenedLink, _ request: LinkRequest, _ exchange: APIExchange
+        _ opened: LinkVisit, _ request: LinkRequest, _ exchange: APIExchange
     ) async throws {
         guard let key = exchange.head.headers.first("upload-key"), key.count >= Self.minKeyBytes
         else {
@@ -106,7 +98,7 @@ extension WebUI {
     private static let minKeyBytes = 32
 
     private func openUpload(
-        _ fingerprint: [UInt8], _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
+        _ fingerprint: [UInt8], _ opened: LinkVisit, _ exchange: APIExchange
     ) async throws -> JSONValue {
         let document = JSONValue(try await Self.body(of: exchange))
         guard let name = document?["name"]?.text,
@@ -134,8 +126,7 @@ extension WebUI {
     }
 
     private func receiveChunk(
-        _ fingerprint: [UInt8], _ opened: DriveAccess.OpenedLink, _ request: LinkRequest,
-        _ exchange: APIExchange
+        _ fingerprint: [UInt8], _ opened: LinkVisit, _ request: LinkRequest, _ exchange: APIExchange
     ) async throws -> JSONValue {
         guard let id = request["upload"].flatMap({ UInt128($0, radix: 16) }),
             let number = request["chunk"].flatMap({ Int($0) }).flatMap({ PartNumber($0) })
@@ -167,7 +158,7 @@ extension WebUI {
 
     // MARK: Visitors' input
 
-    private static func path(of text: String, _ opened: DriveAccess.OpenedLink) throws -> ItemPath {
+    private static func path(of text: String, _ opened: LinkVisit) throws -> ItemPath {
         guard let name = ItemName(text) else {
             throw Refusal(.invalidRequest, ItemName.error(in: text))
         }

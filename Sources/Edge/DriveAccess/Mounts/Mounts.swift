@@ -97,7 +97,8 @@ package final class Mounts: Sendable {
 
     private func find(_ subject: Subject, deadline: Instant) async throws -> [Found] {
         let own = subject.user.drive
-        let teamDrives = try await self.drives.teamDrives(of: subject, deadline: deadline)
+        let user = UserDrives(of: subject, self.drives, deadline: deadline)
+        let teamDrives = try await user.teamDrives()
         var found = teamDrives.map { drive in
             Found(
                 wanted: MountPlan.Wanted(
@@ -106,7 +107,7 @@ package final class Mounts: Sendable {
                 origin: .teamDrive)
         }
         var items = Set(found.map(\.wanted.item))
-        let shares = try await self.drives.shares(with: subject, deadline: deadline)
+        let shares = try await user.shares()
         for share in shares.sorted(by: { $0.recorded < $1.recorded })
         where share.state != .pending {
             let notice = share.notice
@@ -192,8 +193,8 @@ package final class Mounts: Sendable {
     ///
     /// - Throws: `DriveRefusal.noSuchItem` if the item isn't shared with the user.
     package func decline(_ item: DriveItem, for subject: Subject, deadline: Instant) async throws {
-        try await self.drives.answerShare(
-            of: item, for: subject, isDeclined: true, deadline: deadline)
+        try await UserDrives(of: subject, self.drives, deadline: deadline)
+            .answerShare(of: item, isDeclined: true)
         self.known.forget(subject.user)
     }
 }

@@ -8,26 +8,6 @@ extension DriveAccess {
     /// How often the background work checks whether requests still need the processes.
     private static let idlePollInterval: Duration = .milliseconds(250)
 
-    /// Returns a file's thumbnail, or `nil` if it can't have one. If it is missing, all sizes are
-    /// generated and stored with the file's content.
-    ///
-    /// - Parameter version: The version, or `nil` for the current one.
-    package func thumbnail(
-        of path: ItemPath, size: ThumbnailSize = .small, version: VersionID? = nil,
-        in drive: BucketName, for subject: some SubjectConvertible, on loop: any EventLoop,
-        deadline: Instant
-    ) async throws -> FoundObject? {
-        let query = ThumbnailQuery(of: path, size: size, version: version, in: drive, for: subject)
-        var found = try await self.query(query, deadline: deadline)
-        if case .missing = found {
-            // The result is kept even if the client has stopped waiting for it.
-            try await self.withoutLease.generateThumbnails(query, on: loop, startingBy: deadline)
-            found = try await self.query(query, deadline: deadline)
-        }
-        if case .stored(let thumbnail) = found { return thumbnail }
-        return nil
-    }
-
     /// Generates the thumbnails of uploaded files until the task is cancelled: one file at a time,
     /// and only while no request is generating any. A failure is left to the file's first view.
     package func generateThumbnailsAhead(on loop: any EventLoop) async {
@@ -47,7 +27,7 @@ extension DriveAccess {
     }
 
     /// Waits for a process, and generates the thumbnails if they are still missing then.
-    private func generateThumbnails(
+    fileprivate func generateThumbnails(
         _ query: ThumbnailQuery, on loop: any EventLoop, startingBy deadline: Instant
     ) async throws {
         guard let slot = await self.thumbnails.slots.take(1, on: loop, by: deadline) else {
@@ -80,5 +60,28 @@ extension DriveAccess {
         return NewThumbnail(
             size: images.reduce(0) { $0 + UInt64($1.count) }, etag: etag,
             contentType: largest.starts(with: "RIFF".utf8) ? "image/webp" : "image/jpeg", content)
+    }
+}
+
+extension DriveHandle {
+    /// Returns a file's thumbnail, or `nil` if it can't have one. If it is missing, all sizes are
+    /// generated and stored with the file's content.
+    ///
+    /// - Parameter version: The version, or `nil` for the current one.
+    package func thumbnail(
+        of path: ItemPath, size: ThumbnailSize = .small, version: VersionID? = nil,
+        on loop: any EventLoop
+    ) async throws -> FoundObject? {
+        let query = ThumbnailQuery(
+            of: path, size: size, version: version, in: self.name, for: self.subject)
+        var found = try await self.query(query)
+        if case .missing = found {
+            // The result is kept even if the client has stopped waiting for it.
+            try await self.access.withoutLease.generateThumbnails(
+                query, on: loop, startingBy: self.deadline())
+            found = try await self.query(query)
+        }
+        if case .stored(let thumbnail) = found { return thumbnail }
+        return nil
     }
 }

@@ -163,7 +163,8 @@ struct BatchOperations: Sendable {
     }
 
     private func restore(_ items: [DriveItem]) async -> [Result<LocatedItem, any Error>] {
-        var results = await self.drives.find(items, for: self.subject, deadline: self.deadline)
+        let user = UserDrives(of: self.subject, self.drives, deadline: self.deadline)
+        var results = await user.find(items)
         var indices: [Int] = []
         var found: [(place: LocatedItem, drive: BucketName)] = []
         for (index, result) in results.enumerated() {

@@ -25,7 +25,7 @@ extension FilesRequest {
     func checkLife(_ life: String?, of drive: BucketName) async throws {
         guard let life else { return }
         do {
-            let created = try await self.drives.open(drive, deadline: self.deadline).bucket.created
+            let created = try await self.drive(drive).open().bucket.created
             if DriveLife.token(created: created) == life { return }
         } catch is DriveRefusal {
             // A missing drive gets the same answer, which hides whether it exists.

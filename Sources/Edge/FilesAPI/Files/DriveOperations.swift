@@ -21,9 +21,9 @@ enum DriveOperations {
     /// whole.
     static func drives(_ request: FilesRequest) async throws -> [BucketName] {
         let subject = try request.subject
-        var drives = try await request.drives.teamDrives(of: subject, deadline: request.deadline)
+        var drives = try await request.userDrives.teamDrives()
         drives.insert(subject.user.drive, at: 0)
-        for share in try await ShareOperations.shares(request)
+        for share in try await request.userDrives.shares()
         where share.notice.item.number == .root && !drives.contains(share.notice.item.drive) {
             drives.append(share.notice.item.drive)
         }

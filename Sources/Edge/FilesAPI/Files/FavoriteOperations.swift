@@ -44,6 +44,6 @@ enum FavoriteOperations {
     }
 
     private static func favorites(of request: FilesRequest) throws -> UserFavorites {
-        UserFavorites(of: try request.subject, request.drives, deadline: request.deadline)
+        UserFavorites(try request.userDrives)
     }
 }

@@ -14,9 +14,8 @@ enum MassDeletionOperations {
         var documents: [MassDeletionDocument] = []
         for drive in try await DriveOperations.drives(request) {
             do {
-                documents += try await request.drives.massDeletions(
-                    in: drive, for: subject, deadline: deadline
-                ).map { self.describe($0, in: drive) }
+                documents += try await request.drives.drive(drive, for: subject, deadline: deadline)
+                    .massDeletions().map { self.describe($0, in: drive) }
             } catch is DriveRefusal {
                 // The user may have just lost access.
             }
@@ -39,12 +38,10 @@ enum MassDeletionOperations {
         }
         let since = try self.time("since", document)
         let until = try self.time("until", document)
-        let subject = try request.subject
         var (restored, failed, isTruncated) = (0, 0, false)
         do {
-            (restored, failed, isTruncated) = try await request.drives.restoreAll(
-                in: drive, since: since, until: until, by: subject,
-                stepTimeout: .seconds(30))
+            (restored, failed, isTruncated) = try await request.drive(drive).restoreAll(
+                since: since, until: until, stepTimeout: .seconds(30))
         } catch DriveRefusal.noSuchDrive {
             // A missing drive must look like one that the user can't see, whose trash appears
             // empty.

@@ -202,7 +202,7 @@ private final class ChangeView {
         var places = try await DriveOperations.drives(request).map {
             Place(item: DriveItem(.root, in: $0))
         }
-        for share in try await ShareOperations.shares(request) {
+        for share in try await request.userDrives.shares() {
             let notice = share.notice
             // An item may be shared with both the user and a team. The higher role applies.
             if let index = places.firstIndex(where: { $0.item == notice.item }) {

@@ -28,8 +28,7 @@ enum SumOperations {
         request.drives.reads.note(found.item, in: file.drive, by: subject, on: loop)
         request.drives.requireReadPermission(
             to: DriveItem(found.item.number, in: file.drive), for: subject)
-        let reader = try await request.drives.objects.read(
-            object, in: file.drive, on: loop, deadline: request.deadline)
+        let reader = try await request.drive(file.drive).read(object, on: loop)
         guard let pieceBytes else {
             return try await self.respond(hashesOf: reader, from: offset, request)
         }

@@ -24,11 +24,9 @@ enum ThumbnailOperations {
     static func send(
         _ file: FileReference, _ size: ThumbnailSize, version: VersionID?, _ request: FilesRequest
     ) async throws {
-        let subject = try request.subject
         let exchange = request.exchange
-        let thumbnail = try await request.drives.thumbnail(
-            of: file.path, size: size, version: version, in: file.drive, for: subject,
-            on: exchange.loop, deadline: exchange.deadline)
+        let thumbnail = try await request.drive(file.drive).thumbnail(
+            of: file.path, size: size, version: version, on: exchange.loop)
         guard let thumbnail else {
             throw Refusal(
                 .notFound, code: "no-thumbnail", "No thumbnail is available for this file")

@@ -75,7 +75,7 @@ enum UploadOperations {
             return await request.respond(.ok, DocumentList(documents))
         }
         var drives = try await DriveOperations.drives(request)
-        for drive in try await ShareOperations.shares(request).map(\.notice.item.drive)
+        for drive in try await request.userDrives.shares().map(\.notice.item.drive)
         where !drives.contains(drive) {
             drives.append(drive)
         }

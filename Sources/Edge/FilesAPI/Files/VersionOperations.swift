@@ -10,8 +10,7 @@ import Primitives
 enum VersionOperations {
     static func list(_ request: FilesRequest) async throws {
         let file = try request.file
-        let query = FileVersionsQuery(of: file.path, in: file.drive, for: try request.subject)
-        let versions = try await request.drives.all(query, deadline: request.deadline)
+        let versions = try await request.drive(file.drive).versions(of: file.path)
         await request.respond(.ok, DocumentList(versions.map(Self.describe)))
     }
 

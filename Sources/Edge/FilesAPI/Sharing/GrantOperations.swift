@@ -12,8 +12,7 @@ enum GrantOperations {
     static func list(_ request: FilesRequest) async throws {
         let file = try request.file
         try await self.checkManager(of: file, request)
-        let query = GrantsQuery(on: file.path, in: file.drive, for: try request.subject)
-        let grants = try await request.drives.all(query, deadline: request.deadline)
+        let grants = try await request.drive(file.drive).grants(on: file.path)
         let names = await request.accounts.displayNames(of: Set(grants.map(\.recipient)))
         let documents = grants.map { grant in
             self.describe(grant, in: file.drive, displayName: names[grant.recipient] ?? "")

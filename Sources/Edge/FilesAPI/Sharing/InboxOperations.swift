@@ -12,7 +12,7 @@ enum InboxOperations {
         let inbox = try await request.query(InboxQuery(of: try request.subject.user))
         var states: [DriveItem: ShareState] = [:]
         if inbox.entries.contains(where: { $0.notification.kind == .shared }) {
-            for share in try await ShareOperations.shares(request) {
+            for share in try await request.userDrives.shares() {
                 states[share.notice.item] = share.state
             }
         }
@@ -59,7 +59,7 @@ enum InboxOperations {
         }
         let mark = MarkNotificationsRead(
             ids.map { VersionID(rawValue: $0) }, of: try request.subject.user)
-        _ = try await request.drives.submit(mark, deadline: request.deadline)
+        _ = try await request.submit(mark)
         await request.respond(.noContent)
     }
 }

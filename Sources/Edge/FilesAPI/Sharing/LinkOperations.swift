@@ -32,8 +32,7 @@ enum LinkOperations {
             guard role >= .editor else { throw DriveRefusal.forbidden }
             return try await drive.nestedLinks(below: file.path.start, limit: Self.maxNestedLinks)
         }
-        let places = try await request.drives.places(
-            of: nested.map(\.item), for: request.subject, deadline: request.deadline)
+        let places = try await request.userDrives.places(of: nested.map(\.item))
         let links = nested.compactMap { link in
             places[link.item].map {
                 FileLinkDocument(settings: self.describe(link), file: .make($0, in: file.drive))
@@ -78,16 +77,15 @@ enum LinkOperations {
         let file = try request.file
         let document = try await request.document()
         try document.allow(only: Self.settings)
-        var link = DriveAccess.NewLink(to: file.path, in: file.drive, by: try request.subject)
+        var link = DriveAccess.NewLink()
         link.label = try self.text("label", document) ?? ""
         link.title = try self.text("title", document) ?? ""
         link.password = try self.password(document)
         link.lifetimeSeconds = try self.lifetimeSeconds(document)
         link.terms.role = try self.role(document) ?? link.terms.role
         link.terms.maxDownloads = try self.maxDownloads(document)
-        let wanted = link
         let secret = try await request.perform(as: .manager, on: file) {
-            try await request.drives.createLink(wanted, deadline: request.deadline)
+            try await request.drive(file.drive).createLink(link, to: file.path)
         }
         await request.respond(.created, self.describe(secret: secret.text, request))
     }
@@ -96,10 +94,8 @@ enum LinkOperations {
     static func reveal(_ request: FilesRequest) async throws {
         let file = try request.file
         let link = try await self.find(request, of: file).link
-        let (subject, deadline) = (try request.subject, request.deadline)
         let item = try await request.find(file).item
-        let secrets = try await request.drives.revealSecrets(
-            of: [(link, item)], in: file.drive, to: subject, deadline: deadline)
+        let secrets = try await request.drive(file.drive).revealSecrets(of: [(link, item)])
         guard let secret = secrets[link.token] else { throw Refusal(.internalError) }
         await request.respond(.ok, self.describe(secret: secret, request))
     }

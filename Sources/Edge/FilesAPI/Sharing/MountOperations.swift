@@ -9,13 +9,11 @@ import Primitives
 enum MountOperations {
     static func list(_ request: FilesRequest) async throws {
         let subject = try request.subject
-        let (drives, deadline) = (request.drives, request.deadline)
         // A cached list could still contain a share that has just been revoked.
-        let mounts = try await Mounts(drives).list(
-            of: subject, bypassCache: true, deadline: deadline
+        let mounts = try await Mounts(request.drives).list(
+            of: subject, bypassCache: true, deadline: request.deadline
         ).items
-        let shares = try await drives.shares(
-            with: subject, includesRevoked: true, deadline: deadline)
+        let shares = try await request.userDrives.shares(includesRevoked: true)
         // An item may be shared with the user and with several of their teams.
         var listed = Set(mounts.map(\.item))
         func ids(areRevoked: Bool) -> [String] {

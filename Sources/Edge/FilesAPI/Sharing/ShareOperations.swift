@@ -8,21 +8,14 @@ import Primitives
 
 /// Lists what is shared with a user and by a user.
 enum ShareOperations {
-    /// Returns the current shares with the user and their teams, including declined ones.
-    static func shares(_ request: FilesRequest) async throws -> [Share] {
-        let subject = try request.subject
-        return try await request.drives.shares(with: subject, deadline: request.deadline)
-    }
-
     static func withMe(_ request: FilesRequest) async throws {
         let subject = try request.subject
         var entries: [ShareDocument] = []
-        let shares = try await self.shares(request)
-        let places = await request.drives.find(
-            shares.map(\.notice.item), for: subject, deadline: request.deadline)
-        let (drives, deadline) = (request.drives, request.deadline)
+        let user = try request.userDrives
+        let shares = try await user.shares()
+        let places = await user.find(shares.map(\.notice.item))
         let uploaders = await DriveAccess.concurrently(shares) { share in
-            try await drives.confirmsUploader(share, for: subject, deadline: deadline)
+            try await user.confirmsUploader(share)
         }
         for (share, (found, isUploader)) in zip(shares, zip(places, uploaders)) {
             let notice = share.notice
@@ -50,15 +43,13 @@ enum ShareOperations {
     /// Accepts or declines a share.
     static func answer(_ request: FilesRequest) async throws {
         let file = try request.file
-        let subject = try request.subject
         let state = try await request.document().text("state")
         guard state == "accepted" || state == "declined" else {
             throw Refusal.invalid("state", "state must be accepted or declined")
         }
         do {
-            try await request.drives.answerShare(
-                of: DriveItem(file.path.start, in: file.drive), for: subject,
-                isDeclined: state == "declined", deadline: request.deadline)
+            try await request.userDrives.answerShare(
+                of: DriveItem(file.path.start, in: file.drive), isDeclined: state == "declined")
         } catch DriveRefusal.noSuchItem {
             throw Refusal(.notFound, code: "no-such-share", "This is not shared with you")
         }
@@ -69,7 +60,9 @@ enum ShareOperations {
     static func byMe(_ request: FilesRequest) async throws {
         let subject = try request.subject
         // Drives that were transferred to the user appear among their shares.
-        let others = try await self.shares(request).map(\.notice.item).filter { $0.number == .root }
+        let others = try await request.userDrives.shares().map(\.notice.item).filter {
+            $0.number == .root
+        }
         var grants: [GrantDocument] = []
         var links: [FileLinkDocument] = []
         for drive in [subject.user.drive] + others.map(\.drive) {
@@ -95,10 +88,8 @@ enum ShareOperations {
     private static func links(
         into drive: BucketName, _ request: FilesRequest, _ subject: Subject
     ) async throws -> [FileLinkDocument] {
-        let deadline = request.deadline
         let links = try await request.drive(drive).allLinks()
-        let places = try await request.drives.places(
-            of: links.map(\.item), for: subject, deadline: deadline)
+        let places = try await request.userDrives.places(of: links.map(\.item))
         return links.compactMap { link in
             guard let place = places[link.item], self.isShared(place, by: subject) else {
                 return nil

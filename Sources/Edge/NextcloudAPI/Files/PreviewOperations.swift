@@ -17,12 +17,11 @@ enum PreviewOperations {
         else { return false }
         let form = try await RequestParameters(request.exchange)
         let (path, drive) = try await self.file(form, request)
-        let (subject, exchange) = (request.subject, request.exchange)
+        let exchange = request.exchange
         let pixels = ["x", "y"].compactMap { form[$0].flatMap { Int($0) } }.max() ?? 0
         let size = ThumbnailSize.allCases.first { $0.pixels >= pixels } ?? .large
-        let thumbnail = try await request.drives.thumbnail(
-            of: path, size: size, in: drive, for: subject, on: exchange.loop,
-            deadline: exchange.deadline)
+        let thumbnail = try await request.drive(drive).thumbnail(
+            of: path, size: size, on: exchange.loop)
         guard let thumbnail else {
             throw DAVProblem(.notFound, "No preview is available for this file")
         }

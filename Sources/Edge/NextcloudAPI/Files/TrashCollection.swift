@@ -32,8 +32,7 @@ struct TrashCollection {
             guard let target, target.path.starts(with: (self.base + "/restore/").utf8) else {
                 throw DAVProblem(.forbidden, "To restore an item, move it to \(self.base)/restore")
             }
-            let place = try await self.request.drives.restore(
-                item, by: self.request.subject, deadline: self.request.deadline)
+            let place = try await self.request.drive(item.drive).restore(item.number)
             await FileMethods.respond(place, in: item.drive, isNew: true, self.request)
         default: throw DAVProblem(Refusal.methodNotAllowed(but: "PROPFIND, MOVE, DELETE"))
         }

@@ -33,9 +33,8 @@ struct VersionCollection {
 
     private func list(_ item: DriveItem, as name: String) async throws {
         let wanted = try PropertySelection(try await self.request.document())
-        let query = FileVersionsQuery(
-            of: ItemPath(from: item.number), in: item.drive, for: self.request.subject)
-        let versions = try await self.request.drives.all(query, deadline: self.request.deadline)
+        let versions = try await self.request.drive(item.drive)
+            .versions(of: ItemPath(from: item.number))
         let fileName = try await self.request.drive(item.drive).find(ItemPath(from: item.number))
             .item.name
         var response = MultiStatus()

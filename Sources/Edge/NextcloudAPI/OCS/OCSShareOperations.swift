@@ -97,8 +97,7 @@ import WebDAV
         guard let drive = links.first?.link.item.drive else {
             return shares.map { self.describe($0) }
         }
-        let secrets = try await self.request.drives.revealSecrets(
-            of: links, in: drive, to: self.request.subject, deadline: self.request.deadline)
+        let secrets = try await self.request.drive(drive).revealSecrets(of: links)
         return shares.map { self.describe($0, secrets: secrets) }
     }
 
@@ -170,14 +169,14 @@ import WebDAV
     private func createLink(
         to place: LocatedItem, in drive: BucketName, as role: DriveRole, _ form: RequestParameters
     ) async throws -> JSONValue {
-        var link = DriveAccess.NewLink(
-            to: ItemPath(from: place.item.number), in: drive, by: self.request.subject)
+        var link = DriveAccess.NewLink()
         link.label = (form["label"] ?? form["note"] ?? "").prefix(
             bytes: CatalogLimits.userLabelBytes)
         link.password = form["password"]
         link.terms.role = role
         link.lifetimeSeconds = try self.lifetimeSeconds(form)
-        let secret = try await self.request.drives.createLink(link, deadline: self.request.deadline)
+        let secret = try await self.request.drive(drive)
+            .createLink(link, to: ItemPath(from: place.item.number))
         let token = TokenHash(of: secret.text)
         let shares = try await self.shares(of: place, in: drive)
         for case .link(let made, _) in shares where made.token == token {

@@ -98,8 +98,7 @@ struct TreeSearch {
         below folders: Set<DriveItem>, to found: inout SearchResults
     ) async throws {
         let items = self.favorites.sorted { ($0.drive, $0.number) < ($1.drive, $1.number) }
-        let places = try await self.request.drives.places(
-            of: items, for: self.request.subject, deadline: self.request.deadline)
+        let places = try await self.request.userDrives.places(of: items)
         for item in items {
             guard let place = places[item],
                 place.ancestors.dropLast().contains(where: {

@@ -103,9 +103,7 @@ package enum CopyMoveMethods {
     /// Restores the deleted destination after a failed copy or move.
     private static func restore(_ item: Item, in drive: BucketName, _ request: DAVRequest) async {
         do {
-            _ = try await request.drives.restore(
-                DriveItem(item.number, in: drive), by: request.subject,
-                deadline: request.deadline)
+            _ = try await request.drive(drive).restore(item.number)
         } catch {
             // The item stays in the trash, where the user can restore it.
         }

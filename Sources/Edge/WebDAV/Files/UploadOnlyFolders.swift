@@ -13,8 +13,7 @@ import Primitives
 enum UploadOnlyFolders {
     static func includes(_ share: Share, _ request: DAVRequest) async throws -> Bool {
         guard share.notice.isFolder else { return false }
-        return try await request.drives.confirmsUploader(
-            share, for: request.subject, deadline: request.deadline)
+        return try await request.userDrives.confirmsUploader(share)
     }
 
     /// Serves a `PROPFIND` of such a folder, or of a file that the user has just uploaded to it.
@@ -26,8 +25,7 @@ enum UploadOnlyFolders {
             place.names.count <= 1
         else { return false }
         let folder = DriveItem(place.start, in: drive)
-        let shares = try await request.drives.shares(
-            with: request.subject, deadline: request.deadline)
+        let shares = try await request.userDrives.shares()
         let share = shares.first { $0.notice.item == folder && $0.notice.role == .uploader }
         guard let share, try await self.includes(share, request) else { return false }
         var response = MultiStatus()

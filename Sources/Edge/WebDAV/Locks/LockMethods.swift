@@ -91,7 +91,7 @@ enum LockMethods {
         let command = LockItem(
             wanted, on: target.path, in: target.drive, by: request.subject,
             seconds: self.seconds(request))
-        let outcome = try await request.drives.submit(command, deadline: request.deadline)
+        let outcome = try await request.submit(command)
         switch outcome {
         case .lockGranted(let lock): return lock
         case .driveRefused(.noSuchLock): throw DAVProblem.failed

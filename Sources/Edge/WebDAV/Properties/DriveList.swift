@@ -48,10 +48,10 @@ enum DriveList {
         var items = [
             Listed(item: DriveItem(.root, in: subject.user.drive), name: subject.user.text)
         ]
-        for drive in try await request.drives.teamDrives(of: subject, deadline: request.deadline) {
+        for drive in try await request.userDrives.teamDrives() {
             items.append(Listed(item: DriveItem(.root, in: drive), name: drive.text))
         }
-        for share in try await request.drives.shares(with: subject, deadline: request.deadline)
+        for share in try await request.userDrives.shares()
         where share.state == .accepted
             && !items.contains(where: { $0.item == share.notice.item })
         {

@@ -127,9 +127,7 @@ struct Listing {
         let isOpen = place.item.isFolder && !self.href.hasByteSuffix("/")
         var driveCreated: Timestamp?
         if self.wanted.includesFingerprint {
-            driveCreated = try await self.request.drives.open(
-                self.drive, deadline: self.request.deadline
-            ).bucket.created
+            driveCreated = try await self.request.drive(self.drive).open().bucket.created
         }
         self.describe(
             place.item, in: place, at: isOpen ? self.href + "/" : self.href,

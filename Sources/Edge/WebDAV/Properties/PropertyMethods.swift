@@ -216,9 +216,7 @@ enum PropertyMethods {
 }
 
 extension DAVRequest {
-    fileprivate var favorites: UserFavorites {
-        UserFavorites(of: self.subject, self.drives, deadline: self.deadline)
-    }
+    fileprivate var favorites: UserFavorites { get throws { UserFavorites(try self.userDrives) } }
 
     /// Returns the user's favorites, including those that they can no longer see.
     package func favoriteItems() async throws -> [DriveItem] {

@@ -3,21 +3,32 @@ import ClusterClient
 import ObjectAccess
 import Primitives
 
-/// Listing a user's drives and shares, looking up many items at once, and watching for changes.
-extension DriveAccess {
+/// One user's shares and team drives, and lookups across them.
+///
+/// A value serves one operation, all of whose calls share its deadline.
+package struct UserDrives: Sendable {
+    let access: DriveAccess
+    let subject: Subject
+    var deadline: Instant
+
+    package init(of subject: Subject, _ access: DriveAccess, deadline: Instant) {
+        self.access = access
+        self.subject = subject
+        self.deadline = deadline
+    }
+
     /// Returns the current shares with the user and their teams, including declined ones. All
     /// current shares of one item have the same state.
     ///
     /// - Parameter includesRevoked: Whether to add those that were revoked in the last 90 days.
-    package func shares(
-        with subject: Subject, includesRevoked: Bool = false, deadline: Instant
-    ) async throws -> [Share] {
+    package func shares(includesRevoked: Bool = false) async throws -> [Share] {
         var shares: [Share] = []
-        for recipient in [subject.user] + subject.teams.map(\.team) {
-            let query = SharesQuery(with: recipient, for: subject.user)
+        for recipient in [self.subject.user] + self.subject.teams.map(\.team) {
+            let query = SharesQuery(with: recipient, for: self.subject.user)
             // Skip what the user has shared with their own teams.
-            shares += try await self.all(query, limit: .max, deadline: deadline).filter {
-                ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != subject.user
+            shares += try await self.access.all(query, limit: .max, deadline: self.deadline).filter
+            {
+                ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != self.subject.user
             }
         }
         var answers: [DriveItem: ShareState] = [:]
@@ -34,16 +45,14 @@ extension DriveAccess {
     ///
     /// The list of shares lags behind the grants, so only the drive's group can confirm a share.
     /// Other roles need no separate check, because reading the item requires a valid grant.
-    package func confirmsUploader(
-        _ share: Share, for subject: Subject, deadline: Instant
-    ) async throws -> Bool {
+    package func confirmsUploader(_ share: Share) async throws -> Bool {
         guard share.notice.role == .uploader else { return false }
         let item = share.notice.item
         var query = UploadPreflightQuery(
-            for: 0, at: ItemPath(from: item.number), in: item.drive, by: subject)
+            for: 0, at: ItemPath(from: item.number), in: item.drive, by: self.subject)
         query.precondition = .present
         do {
-            return try await self.query(query, deadline: deadline).refusal == nil
+            return try await self.access.query(query, deadline: self.deadline).refusal == nil
         } catch is DriveRefusal {
             return false
         }
@@ -52,40 +61,36 @@ extension DriveAccess {
     /// Accepts or declines an item that is shared with the user or with their teams.
     ///
     /// - Throws: `DriveRefusal.noSuchItem` if it isn't.
-    package func answerShare(
-        of item: DriveItem, for subject: Subject, isDeclined: Bool, deadline: Instant
-    ) async throws {
-        let recipients = try await self.shares(with: subject, deadline: deadline)
+    package func answerShare(of item: DriveItem, isDeclined: Bool) async throws {
+        let recipients = try await self.shares()
             .filter { $0.notice.item == item }.map(\.notice.recipient)
         guard !recipients.isEmpty else { throw DriveRefusal.noSuchItem }
         for recipient in recipients {
             let answer = AnswerShare(
-                item, by: subject, in: recipient == subject.user ? nil : recipient,
+                item, by: self.subject, in: recipient == self.subject.user ? nil : recipient,
                 isDeclined: isDeclined)
-            let outcome = try await self.submit(answer, deadline: deadline)
+            let outcome = try await self.access.submit(answer, deadline: self.deadline)
             if outcome == .forbidden { throw DriveRefusal.forbidden }
         }
     }
 
     /// Returns the drives of the user's teams.
-    package func teamDrives(of subject: Subject, deadline: Instant) async throws -> [BucketName] {
+    package func teamDrives() async throws -> [BucketName] {
         var drives: [BucketName] = []
-        for team in subject.teams {
-            drives += try await self.objects.buckets.listBuckets(
-                of: team.team.owner, deadline: deadline
+        for team in self.subject.teams {
+            drives += try await self.access.objects.buckets.listBuckets(
+                of: team.team.owner, deadline: self.deadline
             ).filter(\.isDrive).map(\.name)
         }
         return drives
     }
 
     /// Looks up items, omitting those that are deleted or that the subject can't see.
-    package func places(
-        of items: [DriveItem], for subject: Subject, deadline: Instant
-    ) async throws -> [DriveItem: LocatedItem] {
+    package func places(of items: [DriveItem]) async throws -> [DriveItem: LocatedItem] {
         var known: Set<DriveItem> = []
         let wanted = items.filter { known.insert($0).inserted }
         var places: [DriveItem: LocatedItem] = [:]
-        let answers = await self.find(wanted, for: subject, deadline: deadline)
+        let answers = await self.find(wanted)
         for (item, answer) in zip(wanted, answers) {
             switch answer {
             case .success(let place): if place.isPresent { places[item] = place }
@@ -97,12 +102,11 @@ extension DriveAccess {
     }
 
     /// Looks up items, including deleted ones. Returns a result for each, in the given order.
-    package func find(
-        _ items: [DriveItem], for subject: Subject, deadline: Instant
-    ) async -> [Result<LocatedItem, any Error>] {
-        await Self.concurrently(items) { item in
-            try await self.find(
-                ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline
+    package func find(_ items: [DriveItem]) async -> [Result<LocatedItem, any Error>] {
+        await DriveAccess.concurrently(items) { item in
+            try await self.access.find(
+                ItemPath(from: item.number), in: item.drive, for: self.subject,
+                deadline: self.deadline
             ).place
         }
     }
