@@ -20,6 +20,10 @@ package struct S3Request {
     var deadline: Instant { self.exchange.deadline }
     var access: ObjectAccess { self.stores.plain }
 
+    func bucket(_ name: BucketName) -> BucketHandle {
+        BucketHandle(name, of: self.access, deadline: self.deadline)
+    }
+
     func store(of bucket: BucketName) async throws -> any ObjectStore {
         try await self.stores.store(of: bucket, deadline: self.deadline)
     }

@@ -34,8 +34,9 @@ extension SignedURLAPI {
     private func revoke(
         _ revoked: RevokedLink, in bucket: BucketName, _ exchange: APIExchange
     ) async throws {
-        let outcome = try await ObjectAccess(self.access, lease: exchange.lease).buckets.revoke(
-            revoked, in: bucket, deadline: exchange.deadline)
+        let access = ObjectAccess(self.access, lease: exchange.lease)
+        let outcome = try await BucketHandle(bucket, of: access, deadline: exchange.deadline)
+            .revoke(revoked)
         self.scopes.forget(bucket)
         exchange.dropLeases(in: bucket)
         guard outcome == .revoked else {
@@ -55,8 +56,8 @@ extension SignedURLAPI {
             throw Refusal(.invalidArgument, "revoke=all applies to a bucket, not to a key")
         }
         let bucket = try await self.ownBucket(of: .prefix(path), requester, exchange)
-        try await ObjectAccess(self.access, lease: exchange.lease).buckets.revokeAllLinks(
-            into: bucket, deadline: exchange.deadline)
+        let access = ObjectAccess(self.access, lease: exchange.lease)
+        try await BucketHandle(bucket, of: access, deadline: exchange.deadline).revokeAllLinks()
         self.scopes.forget(bucket)
         exchange.dropLeases(in: bucket)
         await Self.respond(["revoked": "all", "bucket": .text(bucket.text)], to: exchange)

@@ -81,9 +81,10 @@ import Telemetry
         for lifetime: Duration? = nil, through machine: SimulatedNode
     ) async -> Reply<Bool> {
         await self.withAccess(on: machine) { access, _, deadline in
-            try await access.buckets.setVersionLifetime(
-                lifetime, of: self.bucket, deadline: deadline)
-            try await access.buckets.setVersioning(.enabled, of: self.bucket, deadline: deadline)
+            try await BucketHandle(self.bucket, of: access, deadline: deadline)
+                .setVersionLifetime(lifetime)
+            try await BucketHandle(self.bucket, of: access, deadline: deadline)
+                .setVersioning(.enabled)
             return true
         }
     }

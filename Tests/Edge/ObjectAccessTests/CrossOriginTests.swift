@@ -20,8 +20,8 @@ struct CrossOriginTests {
         world.run {
             let bucket = try AccessWorld.bucket
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == [])
-            try await world.access.buckets.setCrossOrigin(
-                Self.rules, of: bucket, deadline: world.loop.now + .seconds(5))
+            try await BucketHandle(bucket, of: world.access, deadline: world.loop.now + .seconds(5))
+                .setCrossOrigin(Self.rules)
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
 
             let asked = Self.bucketQueries(world)
@@ -42,8 +42,8 @@ struct CrossOriginTests {
         let world = try AccessWorld()
         world.run {
             let bucket = try AccessWorld.bucket
-            try await world.access.buckets.setCrossOrigin(
-                Self.rules, of: bucket, deadline: world.loop.now + .seconds(5))
+            try await BucketHandle(bucket, of: world.access, deadline: world.loop.now + .seconds(5))
+                .setCrossOrigin(Self.rules)
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
             world.cluster.isMetadataSilent = true
             try await world.loop.sleep(for: .seconds(60))

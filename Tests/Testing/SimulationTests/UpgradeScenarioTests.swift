@@ -108,8 +108,8 @@ extension Testbed {
         return try await self.retry {
             await $0.withAccess(on: machine) { access, _, deadline in
                 do {
-                    try await access.buckets.setSetting(
-                        .publicAccessBlock, of: bucket, to: [0, 0, 0, 0], deadline: deadline)
+                    try await BucketHandle(bucket, of: access, deadline: deadline)
+                        .setSetting(.publicAccessBlock, to: [0, 0, 0, 0])
                     return true
                 } catch AccessError.upgradeRequired { return false }
             }

@@ -147,17 +147,6 @@ package struct Buckets: Sendable {
     /// The maximum number of attempts to create a bucket during master key rotations.
     private static let bucketKeyAttempts = 3
 
-    /// Deletes an empty bucket.
-    ///
-    /// - Throws: `.bucketNotEmpty` or `.noSuchBucket`.
-    package func deleteBucket(_ name: BucketName, deadline: Instant) async throws {
-        switch try await self.metadata.submit(DeleteBucket(name), deadline: deadline) {
-        case .bucketDeleted: self.known.forget(name)
-        case .bucketNotEmpty: throw AccessError.bucketNotEmpty
-        case .noSuchBucket: throw AccessError.noSuchBucket(name)
-        }
-    }
-
     /// Reads the bucket from its group, without using or updating the cache.
     package func bucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
         switch try await self.metadata.query(BucketQuery(name), deadline: deadline) {
@@ -169,5 +158,32 @@ package struct Buckets: Sendable {
     /// Returns all buckets of an owner, sorted by name.
     package func listBuckets(of owner: OwnerID, deadline: Instant) async throws -> [Bucket] {
         try await self.metadata.cluster.buckets(of: owner, deadline: deadline)
+    }
+
+    /// Returns a bucket's CORS rules, which are at most a second old unless metadata is
+    /// unavailable. A missing bucket has no rules and causes no error, because preflight requests
+    /// are unauthenticated.
+    package func crossOriginRules(of bucket: BucketName) async -> [CrossOriginRule] {
+        do {
+            let rules = try await self.crossOrigin.valueOrStale(
+                bucket, in: self.environment,
+                deadline: self.environment.now + MetadataOutage.timeout
+            ) { deadline in
+                do {
+                    return try await self.bucket(bucket, deadline: deadline).crossOrigin
+                } catch AccessError.noSuchBucket { return nil }
+            }
+            return rules ?? []
+        } catch { return [] }
+    }
+
+    /// Returns the individually revoked links, or `nil` if the bucket doesn't exist.
+    package func revokedLinks(
+        of bucket: BucketName, deadline: Instant
+    ) async throws -> RevokedLinks? {
+        switch try await self.metadata.query(RevokedLinksQuery(of: bucket), deadline: deadline) {
+        case .found(let revoked): return revoked
+        case .noSuchBucket, .absent: return nil
+        }
     }
 }

@@ -54,14 +54,14 @@ package enum BucketOperations {
     }
 
     static func head(_ name: BucketName, _ request: S3Request) async throws {
-        _ = try await request.access.buckets.bucket(name, deadline: request.deadline)
+        _ = try await request.bucket(name).read()
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Content-Type", "application/xml")
         await request.exchange.respond(.ok, headers)
     }
 
     static func delete(_ name: BucketName, _ request: S3Request) async throws {
-        try await request.access.buckets.deleteBucket(name, deadline: request.deadline)
+        try await request.bucket(name).delete()
         await request.respond(.noContent)
     }
 

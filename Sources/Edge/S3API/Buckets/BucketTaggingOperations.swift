@@ -9,8 +9,7 @@ import Wire
 /// GetBucketTagging, PutBucketTagging and DeleteBucketTagging.
 enum BucketTaggingOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws {
-        let stored = try await request.access.buckets.setting(
-            .tags, of: name, deadline: request.deadline)
+        let stored = try await request.bucket(name).setting(.tags)
         guard let stored else { throw S3Refusal(.noSuchTagSet) }
         do throws(FormatError) {
             await request.respond(try TagSet(decoding: stored).document)
@@ -32,8 +31,7 @@ enum BucketTaggingOperations {
     private static func set(
         _ value: [UInt8]?, of name: BucketName, _ request: S3Request
     ) async throws {
-        try await request.access.buckets.setSetting(
-            .tags, of: name, to: value, deadline: request.deadline)
+        try await request.bucket(name).setSetting(.tags, to: value)
         await request.respond(.noContent)
     }
 }

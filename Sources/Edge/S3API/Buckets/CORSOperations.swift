@@ -8,7 +8,7 @@ import Primitives
 /// GetBucketCors, PutBucketCors and DeleteBucketCors.
 enum CORSOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws {
-        let bucket = try await request.access.buckets.bucket(name, deadline: request.deadline)
+        let bucket = try await request.bucket(name).read()
         guard !bucket.crossOrigin.isEmpty else { throw S3Refusal(.noSuchCORSConfiguration) }
         await request.respond(CORSDocument.text(bucket.crossOrigin))
     }
@@ -25,7 +25,7 @@ enum CORSOperations {
     private static func set(
         _ rules: [CrossOriginRule], of name: BucketName, _ request: S3Request, _ status: Status
     ) async throws {
-        try await request.access.buckets.setCrossOrigin(rules, of: name, deadline: request.deadline)
+        try await request.bucket(name).setCrossOrigin(rules)
         await request.respond(status)
     }
 }

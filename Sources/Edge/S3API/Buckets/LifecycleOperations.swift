@@ -9,7 +9,7 @@ import Primitives
 /// noncurrent versions is implemented.
 enum LifecycleOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws {
-        let bucket = try await request.access.buckets.bucket(name, deadline: request.deadline)
+        let bucket = try await request.bucket(name).read()
         guard let lifetime = bucket.versionLifetime else {
             throw S3Refusal(.noSuchLifecycleConfiguration)
         }
@@ -28,8 +28,7 @@ enum LifecycleOperations {
     private static func set(
         _ lifetime: Duration?, of name: BucketName, _ request: S3Request, _ status: Status
     ) async throws {
-        try await request.access.buckets.setVersionLifetime(
-            lifetime, of: name, deadline: request.deadline)
+        try await request.bucket(name).setVersionLifetime(lifetime)
         await request.respond(status)
     }
 }

@@ -16,8 +16,7 @@ enum PublicAccessOperations {
     ]
 
     static func get(_ name: BucketName, _ request: S3Request) async throws {
-        let stored = try await request.access.buckets.setting(
-            .publicAccessBlock, of: name, deadline: request.deadline)
+        let stored = try await request.bucket(name).setting(.publicAccessBlock)
         var xml = XMLWriter()
         xml.element("PublicAccessBlockConfiguration", namespace: XMLWriter.s3Namespace) { xml in
             for (option, value) in zip(Self.options, stored ?? Self.options.map { _ in 1 }) {
@@ -44,8 +43,7 @@ enum PublicAccessOperations {
     private static func set(
         _ value: [UInt8]?, of name: BucketName, _ request: S3Request, _ status: Status
     ) async throws {
-        try await request.access.buckets.setSetting(
-            .publicAccessBlock, of: name, to: value, deadline: request.deadline)
+        try await request.bucket(name).setSetting(.publicAccessBlock, to: value)
         await request.respond(status)
     }
 }

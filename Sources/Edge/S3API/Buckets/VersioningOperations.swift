@@ -6,7 +6,7 @@ import ObjectAccess
 /// GetBucketVersioning and PutBucketVersioning.
 enum VersioningOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws {
-        let bucket = try await request.access.buckets.bucket(name, deadline: request.deadline)
+        let bucket = try await request.bucket(name).read()
         await request.respond(VersioningDocument.text(bucket.versioning))
     }
 
@@ -15,8 +15,7 @@ enum VersioningOperations {
     static func put(_ name: BucketName, _ request: S3Request) async throws {
         let body = try await request.collectBody(limitBytes: self.documentLimitBytes)
         let versioning = try VersioningDocument.read(body)
-        try await request.access.buckets.setVersioning(
-            versioning, of: name, deadline: request.deadline)
+        try await request.bucket(name).setVersioning(versioning)
         await request.respond()
     }
 }

@@ -1,0 +1,142 @@
+import Catalog
+import IORuntime
+import Primitives
+
+/// The settings of one bucket. A value serves one operation, whose calls share its deadline.
+package struct BucketHandle {
+    private let name: BucketName
+    private let buckets: Buckets
+    private let deadline: Instant
+
+    package init(_ name: BucketName, of access: ObjectAccess, deadline: Instant) {
+        self.name = name
+        self.buckets = access.buckets
+        self.deadline = deadline
+    }
+
+    private var metadata: Metadata { self.buckets.metadata }
+
+    /// Reads the bucket from its group.
+    package func read() async throws -> Bucket {
+        try await self.buckets.bucket(self.name, deadline: self.deadline)
+    }
+
+    /// Deletes the bucket if it is empty.
+    ///
+    /// - Throws: `.bucketNotEmpty` or `.noSuchBucket`.
+    package func delete() async throws {
+        switch try await self.metadata.submit(DeleteBucket(self.name), deadline: self.deadline) {
+        case .bucketDeleted: self.buckets.known.forget(self.name)
+        case .bucketNotEmpty: throw AccessError.bucketNotEmpty
+        case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
+        }
+    }
+
+    // MARK: Generic settings
+
+    /// Returns the encoded value of a setting, or `nil` if it isn't set. The API that offers the
+    /// setting defines its encoding.
+    ///
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
+    package func setting(_ setting: BucketSetting) async throws -> [UInt8]? {
+        guard try await self.metadata.hasReached(setting.since, deadline: self.deadline) else {
+            return nil
+        }
+        let query = BucketSettingQuery(setting, of: self.name)
+        switch try await self.metadata.query(query, deadline: self.deadline) {
+        case .found(let value): return value
+        case .absent: return nil
+        case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
+        }
+    }
+
+    /// Sets or removes a setting.
+    ///
+    /// - Parameter value: At most `CatalogLimits.bucketSettingBytes`, or `nil` to remove the
+    ///   setting.
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist, or `.upgradeRequired`.
+    package func setSetting(_ setting: BucketSetting, to value: [UInt8]?) async throws {
+        if value == nil, try await !self.metadata.hasReached(setting.since, deadline: self.deadline)
+        {
+            return
+        }
+        try await self.metadata.require(setting.since, deadline: self.deadline)
+        let set = SetBucketSetting(bucket: self.name, setting: setting, value: value)
+        switch try await self.metadata.submit(set, deadline: self.deadline) {
+        case .bucketSettingSet: return
+        case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
+        }
+    }
+
+    // MARK: Versions
+
+    /// Enables or suspends versioning for future overwrites and deletes.
+    ///
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
+    package func setVersioning(_ versioning: Versioning) async throws {
+        let set = SetVersioning(bucket: self.name, versioning: versioning)
+        switch try await self.metadata.submit(set, deadline: self.deadline) {
+        case .versioningSet: self.buckets.known.forget(self.name)
+        case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
+        case .malformed: throw AccessError.broken("versioning can be suspended, but not disabled")
+        }
+    }
+
+    /// Sets how long noncurrent versions are retained, or removes the limit if `lifetime` is `nil`.
+    package func setVersionLifetime(_ lifetime: Duration?) async throws {
+        let set = SetVersionExpiry(bucket: self.name, lifetime: lifetime)
+        switch try await self.metadata.submit(set, deadline: self.deadline) {
+        case .versioningSet: self.buckets.known.forget(self.name)
+        case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
+        }
+    }
+
+    // MARK: CORS rules
+
+    /// Replaces a bucket's CORS rules. They take effect immediately on this edge, and within a
+    /// second on all others.
+    package func setCrossOrigin(_ rules: [CrossOriginRule]) async throws {
+        let set = SetCrossOrigin(bucket: self.name, rules: rules)
+        let result = try await self.metadata.submit(set, deadline: self.deadline)
+        self.buckets.crossOrigin.forget(self.name)
+        switch result {
+        case .crossOriginSet: return
+        case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
+        }
+    }
+
+    // MARK: Signed links
+
+    /// The result of revoking a link.
+    package enum LinkRevocation: Equatable, Sendable {
+        case revoked
+        /// The bucket's revocation list is full. The owner can still revoke all links at once.
+        case listFull
+    }
+
+    /// Revokes one link. This takes effect immediately on this edge, and within `bucketLifetime` on
+    /// every edge that can reach metadata.
+    ///
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
+    package func revoke(_ link: RevokedLink) async throws -> LinkRevocation {
+        let revoke = RevokeLink(bucket: self.name, link: link)
+        let result = try await self.metadata.submit(revoke, deadline: self.deadline)
+        self.buckets.known.forget(self.name)
+        switch result {
+        case .linkRevoked: return .revoked
+        case .limitReached: return .listFull
+        case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
+        }
+    }
+
+    /// Revokes all existing links into a bucket. This takes effect as quickly as `revoke`.
+    package func revokeAllLinks() async throws {
+        let raise = RaiseLinkEpoch(of: self.name)
+        let result = try await self.metadata.submit(raise, deadline: self.deadline)
+        self.buckets.known.forget(self.name)
+        switch result {
+        case .linkEpochRaised: return
+        case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
+        }
+    }
+}
