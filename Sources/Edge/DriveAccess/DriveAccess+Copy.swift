@@ -34,16 +34,12 @@ extension DriveAccess {
 
     /// Copies a file, or a folder recursively. Within a drive no bytes move. If a folder copy
     /// fails, the partial copy is removed.
-    ///
-    /// - Parameter stepTimeout: The timeout for each step, such as one file.
-    package func copy(
-        _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws -> LocatedItem {
-        let source = try await self.source(of: copy, deadline: loop.now + stepTimeout)
+    package func copy(_ copy: Copy, on loop: any EventLoop) async throws -> LocatedItem {
+        let source = try await self.source(of: copy)
         guard !source.item.isFolder else {
             return try await self.finish(copy, of: source, isMove: false, on: loop)
         }
-        return try await self.copy(file: source.item, copy, on: loop, stepTimeout: stepTimeout)
+        return try await self.copy(file: source.item, copy, on: loop)
     }
 
     /// Moves an item to another drive.
@@ -52,60 +48,53 @@ extension DriveAccess {
     /// move with it, and links are revoked. A file that is replaced gets only the current content.
     ///
     /// - Throws: `DriveRefusal.changed` if the source changed during the copy.
-    package func move(
-        _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws -> LocatedItem {
-        let source = try await self.source(of: copy, deadline: loop.now + stepTimeout)
+    package func move(_ copy: Copy, on loop: any EventLoop) async throws -> LocatedItem {
+        let source = try await self.source(of: copy)
         // Jobs can't replace an existing file.
         guard !source.item.isFolder, copy.precondition != .absent else {
             return try await self.finish(copy, of: source, isMove: true, on: loop)
         }
-        try await self.drive(copy.sourceDrive, for: copy.subject, deadline: loop.now + stepTimeout)
+        try await self.drive(copy.sourceDrive, for: copy.subject)
             .checkLocks(toRemove: copy.source)
         var copy = copy
         copy.isMove = true
-        let file = try await self.copy(file: source.item, copy, on: loop, stepTimeout: stepTimeout)
+        let file = try await self.copy(file: source.item, copy, on: loop)
         let original = DriveItem(source.item.number, in: copy.sourceDrive)
         if file.item.created == file.item.updated {
             try await self.copyVersions(
                 of: original, to: DriveItem(file.item.number, in: copy.targetDrive),
-                by: LiveSubject(copy.subject, self), on: loop, stepTimeout: stepTimeout)
+                by: LiveSubject(copy.subject, self), on: loop)
         }
-        try await self.deleteMoved(
-            original, unchangedSince: source.item.change, by: copy.subject,
-            stepTimeout: stepTimeout)
+        try await self.deleteMoved(original, unchangedSince: source.item.change, by: copy.subject)
         return file
     }
 
     /// Copies the old versions that the user may read to a file's copy in another drive, newest
     /// first, until that drive's allowance is full. The source keeps all of them.
     func copyVersions(
-        of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop,
-        stepTimeout: Duration
+        of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop
     ) async throws {
         let path = ItemPath(from: source.number)
-        var subject = try await mover.current(deadline: loop.now + stepTimeout)
+        var subject = try await mover.current(deadline: self.stepDeadline)
         let versions = try await self.all(
             FileVersionsQuery(of: path, in: source.drive, for: subject, includesReaders: true),
-            deadline: loop.now + stepTimeout)
+            deadline: self.stepDeadline)
         for (rank, version) in versions.enumerated() {
-            subject = try await mover.current(deadline: loop.now + stepTimeout)
+            subject = try await mover.current(deadline: self.stepDeadline)
             var upload = Upload(to: ItemPath(from: target.number), in: target.drive, by: subject)
             upload.details = version.file.details
             upload.imported = ImportedVersion(version, rank: UInt16(rank))
             let found: FoundItem
             do {
-                found = try await self.find(
-                    path, version: version.file.head.version, in: source.drive, for: subject,
-                    withBytes: true, deadline: loop.now + stepTimeout)
+                found = try await self.drive(source.drive, for: subject)
+                    .find(path, version: version.file.head.version, withBytes: true)
             } catch DriveRefusal.noSuchItem {
                 // The version has expired since it was listed.
                 continue
             }
             guard let object = found.object else { continue }
             do {
-                _ = try await self.transfer(
-                    object, from: source.drive, as: upload, on: loop, stepTimeout: stepTimeout)
+                _ = try await self.transfer(object, from: source.drive, as: upload, on: loop)
             } catch {
                 if error as? DriveRefusal == .trashFull { return }
                 // An edge that failed during this move has already copied it.
@@ -119,28 +108,24 @@ extension DriveAccess {
     /// - Throws: `DriveRefusal.changed` if the source has changed since `change`. It then stays in
     ///   place.
     func deleteMoved(
-        _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject,
-        stepTimeout: Duration
+        _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject
     ) async throws {
-        try await self.drive(
-            source.drive, for: subject, deadline: self.environment.now + stepTimeout
-        )
-        .delete(ItemPath(from: source.number), precondition: .change(change))
+        try await self.drive(source.drive, for: subject)
+            .delete(ItemPath(from: source.number), precondition: .change(change))
         var start: [UInt8] = []
         repeat {
             let outcome = try await self.submit(
                 RevokeNestedLinks(below: source, by: subject, start: start),
-                deadline: self.environment.now + stepTimeout)
+                deadline: self.stepDeadline)
             // Any other outcome means that the source has already been restored or purged.
             guard case .nestedLinksRevoked(let next) = outcome else { return }
             start = next
         } while !start.isEmpty
     }
 
-    private func source(of copy: Copy, deadline: Instant) async throws -> LocatedItem {
-        let place = try await self.find(
-            copy.source, in: copy.sourceDrive, for: copy.subject, deadline: deadline
-        ).place
+    private func source(of copy: Copy) async throws -> LocatedItem {
+        let place = try await self.drive(copy.sourceDrive, for: copy.subject)
+            .find(copy.source).place
         guard place.isPresent else { throw DriveRefusal.noSuchItem }
         return place
     }
@@ -154,39 +139,35 @@ extension DriveAccess {
     }
 
     private func copy(
-        file: Item, _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
+        file: Item, _ copy: Copy, on loop: any EventLoop
     ) async throws -> LocatedItem {
         // The target drive's audit log records the new files.
         if copy.sourceDrive != copy.targetDrive, !copy.isPart {
             self.reads.noteCopy(of: file, in: copy.sourceDrive, by: copy.subject, on: loop)
         }
-        return try await self.copyFile(copy, on: loop, stepTimeout: stepTimeout)
+        return try await self.copyFile(copy, on: loop)
     }
 
     /// Copies a folder and its properties, without its contents.
     package func createFolder(
-        _ copy: Copy, of source: Item, on loop: any EventLoop, _ timeout: Duration
+        _ copy: Copy, of source: Item
     ) async throws -> LocatedItem {
-        let drive = self.drive(copy.targetDrive, for: copy.subject, deadline: loop.now + timeout)
+        let drive = self.drive(copy.targetDrive, for: copy.subject)
         let folder = try await drive.createFolder(copy.target, createsParents: copy.createsParents)
         guard !source.properties.isEmpty else { return folder }
         return try await drive.setProperties(
             source.properties, of: ItemPath(from: folder.item.number))
     }
 
-    private func copyFile(
-        _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws -> LocatedItem {
+    private func copyFile(_ copy: Copy, on loop: any EventLoop) async throws -> LocatedItem {
         guard copy.sourceDrive != copy.targetDrive else {
-            let deadline = loop.now + stepTimeout
-            return try await self.drive(copy.sourceDrive, for: copy.subject, deadline: deadline)
+            return try await self.drive(copy.sourceDrive, for: copy.subject)
                 .copyFile(
                     copy.source, to: copy.target, createsParents: copy.createsParents,
                     precondition: copy.precondition)
         }
-        let found = try await self.find(
-            copy.source, in: copy.sourceDrive, for: copy.subject, withBytes: true,
-            deadline: loop.now + stepTimeout)
+        let found = try await self.drive(copy.sourceDrive, for: copy.subject)
+            .find(copy.source, withBytes: true)
         guard let object = found.object, let file = found.item.file else {
             throw DriveRefusal.noSuchItem
         }
@@ -195,21 +176,19 @@ extension DriveAccess {
         if !copy.isMove { upload.details.author = nil }
         upload.createsParents = copy.createsParents
         upload.precondition = copy.precondition
-        return try await self.transfer(
-            object, from: copy.sourceDrive, as: upload, on: loop, stepTimeout: stepTimeout)
+        return try await self.transfer(object, from: copy.sourceDrive, as: upload, on: loop)
     }
 
     /// Copies content to another drive, re-encrypting it with that drive's key.
     private func transfer(
-        _ object: FoundObject, from drive: BucketName, as upload: Upload, on loop: any EventLoop,
-        stepTimeout: Duration
+        _ object: FoundObject, from drive: BucketName, as upload: Upload, on loop: any EventLoop
     ) async throws -> LocatedItem {
         var upload = upload
         upload.attributes = object.head.attributes
         upload.stated.sizeBytes = object.head.size
         let body = ObjectBody(
             try await self.objects.read(
-                object, in: drive, on: loop, deadline: loop.now + stepTimeout))
-        return try await self.store(body, upload, on: loop, deadline: loop.now + stepTimeout)
+                object, in: drive, on: loop, deadline: self.stepDeadline))
+        return try await self.store(body, upload, on: loop, deadline: self.stepDeadline)
     }
 }

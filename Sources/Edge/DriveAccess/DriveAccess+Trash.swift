@@ -9,12 +9,10 @@ extension DriveAccess {
     /// before their contents, and if several items have the same path, the one deleted last gets
     /// the name.
     ///
-    /// - Parameter stepTimeout: The timeout for each item.
     /// - Returns: A result for each item, in the given order. An item that is already present
     ///   counts as restored.
     package func restore(
-        _ items: [(place: LocatedItem, drive: BucketName)], by subject: Subject,
-        stepTimeout: Duration
+        _ items: [(place: LocatedItem, drive: BucketName)], by subject: Subject
     ) async -> [Result<LocatedItem, any Error>] {
         struct Name: Hashable {
             let folder: DriveItem
@@ -34,8 +32,7 @@ extension DriveAccess {
         var results = items.map { Result<LocatedItem, any Error>.success($0.place) }
         for (_, round) in rounds.sorted(by: { $0.key < $1.key }) {
             let restored = await Self.concurrently(round) { index in
-                let deadline = self.environment.now + stepTimeout
-                return try await self.drive(items[index].drive, for: subject, deadline: deadline)
+                try await self.drive(items[index].drive, for: subject)
                     .restoreUnlessPresent(items[index].place.item.number)
             }
             for (index, result) in zip(round, restored) { results[index] = result }

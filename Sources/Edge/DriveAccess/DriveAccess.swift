@@ -63,6 +63,11 @@ package final class DriveAccess: Sendable {
     /// The instance for work that outlives a request or is shared between requests.
     var withoutLease: DriveAccess { self.shared ?? self }
 
+    /// The deadline for a step of a long operation, such as one file of a copy, that starts now.
+    var stepDeadline: Instant { self.environment.now + Self.stepTimeout }
+
+    private static let stepTimeout: Duration = .seconds(30)
+
     /// Runs a query on the group of a drive or user.
     ///
     /// - Throws: `DriveRefusal.noSuchItem` or `DriveRefusal.noSuchDrive` if there is no result.

@@ -319,6 +319,11 @@ extension DriveAccess {
     ) -> DriveHandle {
         DriveHandle(name, of: self, for: subject, deadline: deadline())
     }
+
+    /// Returns a handle for the steps of a long operation.
+    func drive(_ name: BucketName, for subject: Subject) -> DriveHandle {
+        self.drive(name, for: subject, deadline: self.stepDeadline)
+    }
 }
 
 extension FolderPage {

@@ -12,7 +12,6 @@ import Wire
 /// Methods throw a `DriveRefusal` if the drive rejects the operation, and an `AccessError` if the
 /// cluster fails it.
 package struct DriveJobs: Sendable {
-    private static let stepTimeout: Duration = .seconds(30)
     /// The number of files that are copied concurrently.
     private static let maxConcurrency = 8
 
@@ -55,30 +54,26 @@ package struct DriveJobs: Sendable {
         // Another edge wouldn't know the scope of a session or link, so such jobs aren't recorded.
         let record = JobRecord(job, self.drives, self.subject.scope == nil ? .whenLong : .never)
         let result = try await self.finish(record).get()
-        return try await self.drives.find(
-            ItemPath(from: result), in: targetDrive, for: try await self.current(),
-            deadline: self.loop.now + Self.stepTimeout
-        ).place
+        return try await self.drives.drive(targetDrive, for: self.current())
+            .find(ItemPath(from: result)).place
     }
 
     private func prepare(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
         in targetDrive: BucketName, isMove: Bool, createsParents: Bool
     ) async throws -> DriveJob {
-        let deadline = self.loop.now + Self.stepTimeout
         guard let name = target.names.last else { throw DriveRefusal.nameTaken }
         if isMove {
-            try await self.drives.drive(drive, for: self.subject, deadline: deadline)
+            try await self.drives.drive(drive, for: self.subject)
                 .checkLocks(toRemove: ItemPath(from: source.item.number))
         }
         let above = ItemPath(from: target.start, target.names.dropLast())
         let folder =
             createsParents && !above.names.isEmpty
-            ? try await self.leased.drive(targetDrive, for: self.subject, deadline: deadline)
+            ? try await self.leased.drive(targetDrive, for: self.subject)
                 .createFolder(above, createsParents: true)
-            : try await self.drives.find(
-                above, in: targetDrive, for: self.subject, deadline: deadline
-            ).place
+            : try await self.drives.drive(targetDrive, for: self.subject)
+                .find(above).place
         guard folder.item.isFolder else { throw DriveRefusal.wrongKind }
         guard folder.role >= .editor else { throw DriveRefusal.forbidden }
         if drive == targetDrive,
@@ -88,13 +83,13 @@ package struct DriveJobs: Sendable {
             throw DriveRefusal.insideItself
         }
         do {
-            _ = try await self.drives.find(
-                target, in: targetDrive, for: self.subject, deadline: deadline)
+            _ = try await self.drives.drive(targetDrive, for: self.subject)
+                .find(target)
             throw DriveRefusal.nameTaken
         } catch DriveRefusal.noSuchItem {
             // The name is free.
         }
-        try await self.authorize(deadline: deadline)
+        try await self.authorize()
         if drive != targetDrive {
             self.drives.reads.noteCopy(of: source.item, in: drive, by: self.subject, on: self.loop)
         }
@@ -114,16 +109,15 @@ package struct DriveJobs: Sendable {
     package func start(
         _ rewind: FolderRewind.Preview, in drive: BucketName
     ) async throws -> DriveJob {
-        let deadline = self.loop.now + Self.stepTimeout
         let item = rewind.folder.item
         let folder = DriveItem(item.number, in: drive)
-        for job in try await self.jobs(deadline: deadline) where job.state == .running {
+        for job in try await self.jobs() where job.state == .running {
             guard let running = job.rewind else { continue }
             // A client that repeats its request must get the first one's undo time.
             if job.source == folder, running.time == rewind.times.time { return job }
             throw DriveRefusal.rewindInProgress
         }
-        try await self.authorize(deadline: deadline)
+        try await self.authorize()
         var job = DriveJob(
             self.drives.environment.randomNumber(), of: self.subject.user,
             started: self.drives.clusterTime,
@@ -134,14 +128,15 @@ package struct DriveJobs: Sendable {
         return try await self.run(job, plan: rewind.plan)
     }
 
-    private func authorize(deadline: Instant) async throws {
-        try await self.leased.objects.metadata.authorizeJob(deadline: deadline)
+    private func authorize() async throws {
+        try await self.leased.objects.metadata.authorizeJob(deadline: self.drives.stepDeadline)
     }
 
     /// Returns the user's jobs as last recorded, and resumes those whose edge has stopped updating
     /// them.
-    package func jobs(deadline: Instant) async throws -> [DriveJob] {
-        var jobs = try await self.drives.query(JobsQuery(of: self.subject.user), deadline: deadline)
+    package func jobs() async throws -> [DriveJob] {
+        var jobs = try await self.drives.query(
+            JobsQuery(of: self.subject.user), deadline: self.drives.stepDeadline)
         for place in jobs.indices where jobs[place].state == .running {
             let silence = self.drives.clusterTime - jobs[place].updated
             guard silence > ResumeJobsMessage.stallTimeout else { continue }
@@ -164,11 +159,11 @@ package struct DriveJobs: Sendable {
             return
         }
         do {
-            let deadline = loop.now + Self.stepTimeout
+            let deadline = drives.stepDeadline
             var subject = Subject(user)
             subject.teams = try await drives.query(UserQuery(user), deadline: deadline).teams
             subject.origin = RequestOrigin(address: "", label: "copy")
-            _ = try await DriveJobs(drives, for: subject, on: loop).jobs(deadline: deadline)
+            _ = try await DriveJobs(drives, for: subject, on: loop).jobs()
         } catch {
             // The leader will soon notify another edge.
         }
@@ -179,7 +174,7 @@ package struct DriveJobs: Sendable {
         _ job: DriveJob, plan: RewindPlan? = nil, isResumed: Bool = false
     ) async throws -> DriveJob {
         let record = JobRecord(job, self.drives, .always, isResumed: isResumed)
-        guard try await record.write(deadline: self.loop.now + Self.stepTimeout) else {
+        guard try await record.write(deadline: self.drives.stepDeadline) else {
             throw AccessError.unavailable("another edge has taken over the job")
         }
         let begun = record.job
@@ -193,7 +188,7 @@ package struct DriveJobs: Sendable {
 
     /// Returns the job's user with their current teams.
     private func current() async throws -> Subject {
-        try await self.live.current(deadline: self.loop.now + Self.stepTimeout)
+        try await self.live.current(deadline: self.drives.stepDeadline)
     }
 
     private func finish(_ record: JobRecord) async -> Result<ItemNumber, any Error> {
@@ -236,8 +231,7 @@ package struct DriveJobs: Sendable {
     /// Finishes a move. A source that has changed since the copy began stays in place.
     private func deleteSource(of job: DriveJob) async throws {
         try await self.drives.deleteMoved(
-            job.source, unchangedSince: job.sourceChange, by: try await self.current(),
-            stepTimeout: Self.stepTimeout)
+            job.source, unchangedSince: job.sourceChange, by: try await self.current())
     }
 
     /// Copies a file's old versions, if the job is a move.
@@ -245,8 +239,7 @@ package struct DriveJobs: Sendable {
         guard job.isMove else { return }
         try await self.drives.copyVersions(
             of: DriveItem(file.number, in: job.source.drive),
-            to: DriveItem(copy, in: job.target.drive), by: self.live, on: self.loop,
-            stepTimeout: Self.stepTimeout)
+            to: DriveItem(copy, in: job.target.drive), by: self.live, on: self.loop)
     }
 
     /// Removes a partial copy. Returns a sentence for the user about what is left.
@@ -257,7 +250,7 @@ package struct DriveJobs: Sendable {
         let left = ". A partial copy may remain at \(job.name) in the drive \(job.target.drive)"
         do {
             // If another edge has taken over the job, it needs the partial copy.
-            guard try await record.write(deadline: self.loop.now + Self.stepTimeout) else {
+            guard try await record.write(deadline: self.drives.stepDeadline) else {
                 return left
             }
             return try await FailedCopy(job, self.drives, by: self.subject, on: self.loop).remove()
@@ -267,9 +260,8 @@ package struct DriveJobs: Sendable {
 
     private func copy(_ job: inout DriveJob, _ record: JobRecord) async throws -> ItemNumber {
         let place = ItemPath(from: job.target.number, [job.name])
-        let source = try await self.drives.find(
-            ItemPath(from: job.source.number), in: job.source.drive, for: try await self.current(),
-            withBytes: true, deadline: self.loop.now + Self.stepTimeout)
+        let source = try await self.drives.drive(job.source.drive, for: self.current())
+            .find(ItemPath(from: job.source.number), withBytes: true)
         guard source.item.isFolder else {
             let copy = try await self.copy(job, source.item, to: place)
             (job.items, job.bytes) = (1, source.item.bytes)
@@ -283,7 +275,7 @@ package struct DriveJobs: Sendable {
         var walk = DriveWalk(
             job.source.number, named: "", in: job.source.drive, for: self.live, self.drives)
         while true {
-            let entries = try await walk.next(deadline: self.loop.now + Self.stepTimeout)
+            let entries = try await walk.next(deadline: self.drives.stepDeadline)
             if entries.isEmpty { return folder }
             try await self.copy(entries, into: folder, &job)
             try await record.report(job)
@@ -334,7 +326,7 @@ package struct DriveJobs: Sendable {
             ItemPath(from: source.number), in: job.source.drive, to: place, in: job.target.drive,
             by: try await self.current())
         copy.createsParents = mayExist
-        return try await self.drives.createFolder(copy, of: source, on: self.loop, Self.stepTimeout)
+        return try await self.drives.createFolder(copy, of: source)
             .item.number
     }
 
@@ -349,14 +341,10 @@ package struct DriveJobs: Sendable {
         copy.isPart = true
         copy.isMove = job.isMove
         do {
-            return try await self.drives.copy(
-                copy, on: self.loop, stepTimeout: Self.stepTimeout
-            ).item.number
+            return try await self.drives.copy(copy, on: self.loop).item.number
         } catch DriveRefusal.changed {
-            let present = try await self.drives.find(
-                place, in: job.target.drive, for: try await self.current(),
-                deadline: self.loop.now + Self.stepTimeout
-            ).item
+            let present = try await self.drives.drive(job.target.drive, for: self.current())
+                .find(place).item
             guard let file = present.file, let wanted = item.file, file.hasBytes(of: wanted)
             else { throw DriveRefusal.nameTaken }
             return present.number

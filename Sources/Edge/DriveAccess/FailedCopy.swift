@@ -8,8 +8,6 @@ import Primitives
 /// The partial copy goes to the trash as a whole, so that users never see an incomplete folder. It
 /// is then permanently deleted, unless it contains something that the source doesn't.
 @Memberwise struct FailedCopy {
-    private static let stepTimeout: Duration = .seconds(30)
-
     enum Outcome: CustomStringConvertible {
         case gone
         case inTrash(of: BucketName)
@@ -88,16 +86,14 @@ import Primitives
 
     private func drive(_ name: BucketName) async throws -> DriveHandle {
         let owner = try await self.owner(of: name)
-        return self.drives.drive(name, for: owner, deadline: self.loop.now + Self.stepTimeout)
+        return self.drives.drive(name, for: owner)
     }
 
     /// Returns an item unless it is missing or in the trash, even if the user can no longer see it.
     private func item(_ path: ItemPath, in drive: BucketName) async throws -> Item? {
         do {
-            let place = try await self.drives.find(
-                path, in: drive, for: try await self.owner(of: drive),
-                deadline: self.loop.now + Self.stepTimeout
-            ).place
+            let place = try await self.drives.drive(drive, for: self.owner(of: drive))
+                .find(path).place
             return place.isPresent ? place.item : nil
         } catch is DriveRefusal {
             return nil
@@ -107,7 +103,7 @@ import Primitives
     /// Returns the user with the permissions of the drive's owner, since they may have lost their
     /// own. Use it only to clean up what the job created.
     private func owner(of drive: BucketName) async throws -> Subject {
-        let owner = try await self.drives.open(drive, deadline: self.loop.now + Self.stepTimeout)
+        let owner = try await self.drives.open(drive, deadline: self.drives.stepDeadline)
             .bucket.owner
         var subject = Subject(self.subject.user)
         subject.teams = UserName(owner.text).map { [Membership(.manager, in: $0)] } ?? []

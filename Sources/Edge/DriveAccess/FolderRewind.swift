@@ -7,7 +7,6 @@ import Primitives
 ///
 /// Methods throw a `DriveRefusal` unless the user may edit the folder.
 package struct FolderRewind: Sendable {
-    private static let stepTimeout: Duration = .seconds(30)
     /// The number of steps that run concurrently, which the group commits together.
     private static let batchSteps = 64
     /// How far before its start a job's undo time may be, which is more than clocks can differ.
@@ -23,7 +22,7 @@ package struct FolderRewind: Sendable {
         self.user = LiveSubject(subject, drives)
     }
 
-    private var deadline: Instant { self.drives.environment.now + Self.stepTimeout }
+    private var deadline: Instant { self.drives.stepDeadline }
 
     private var oldestTime: Timestamp {
         self.drives.clusterTime + (.zero - CatalogLimits.historyLifetime)

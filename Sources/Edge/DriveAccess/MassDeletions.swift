@@ -102,16 +102,15 @@ extension DriveHandle {
 
     /// Restores everything that was deleted within a time range, inclusive.
     ///
-    /// - Parameter stepTimeout: The timeout for each item.
     /// - Returns: The numbers of trash entries that were and weren't restored, and whether the
     ///   search stopped at `maxEntries`.
     package func restoreAll(
-        since: Timestamp, until: Timestamp, stepTimeout: Duration
+        since: Timestamp, until: Timestamp
     ) async throws -> (restored: Int, failed: Int, isTruncated: Bool) {
         let trash = try await self.trash(since: since)
         let deleted = trash.filter { !$0.item.wasDeleted(since: until + .milliseconds(1)) }
         let results = await self.access.restore(
-            deleted.map { ($0, self.name) }, by: self.subject, stepTimeout: stepTimeout)
+            deleted.map { ($0, self.name) }, by: self.subject)
         let restored = results.count { if case .success = $0 { true } else { false } }
         return (restored, results.count - restored, trash.count >= Self.maxEntries)
     }

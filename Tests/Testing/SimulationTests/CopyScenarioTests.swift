@@ -117,8 +117,8 @@ private struct CopyFixture: Sendable {
             do {
                 _ =
                     isMove
-                    ? try await drives.move(copy, on: loop, stepTimeout: .seconds(30))
-                    : try await drives.copy(copy, on: loop, stepTimeout: .seconds(30))
+                    ? try await drives.move(copy, on: loop)
+                    : try await drives.copy(copy, on: loop)
                 return nil
             } catch {
                 guard let refusal = error as? DriveRefusal else { throw error }

@@ -11,7 +11,7 @@ import Primitives
 /// Applies many changes in one request, to save round trips and commits.
 struct BatchOperations: Sendable {
     private static let maxChanges = 1_000
-    /// The timeout for all changes once the body has arrived, and for each restored item.
+    /// The timeout for all changes once the body has arrived.
     private static let timeout: Duration = .seconds(30)
 
     private typealias Outcome = Result<BatchDocument.Change, any Error>
@@ -172,7 +172,7 @@ struct BatchOperations: Sendable {
             indices.append(index)
             found.append((place, items[index].drive))
         }
-        let restored = await self.drives.restore(found, by: self.subject, stepTimeout: Self.timeout)
+        let restored = await self.drives.restore(found, by: self.subject)
         for (index, result) in zip(indices, restored) { results[index] = result }
         return results
     }

@@ -155,8 +155,7 @@ enum FileOperations {
         let wanted = try self.copy(source, to: target, document, replacing: .none, request)
         let moved: LocatedItem
         do {
-            moved = try await request.drives.move(
-                wanted, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
+            moved = try await request.drives.move(wanted, on: request.exchange.loop)
         } catch {
             guard error as? DriveRefusal != .changed else {
                 throw Refusal(
@@ -167,9 +166,6 @@ enum FileOperations {
         }
         await self.respond(.ok, moved, in: target.drive, request)
     }
-
-    /// The timeout for each item of a copy.
-    private static let stepTimeout: Duration = .seconds(30)
 
     /// Copies a file, or a folder recursively, within a drive or to another one.
     static func copy(_ request: FilesRequest) async throws {
@@ -185,8 +181,7 @@ enum FileOperations {
             source, to: target, document, replacing: try request.precondition(), request)
         let copy = try await request.perform(as: .editor, on: target) {
             do {
-                return try await request.drives.copy(
-                    wanted, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
+                return try await request.drives.copy(wanted, on: request.exchange.loop)
             } catch DriveRefusal.changed where wanted.precondition == .absent {
                 throw DriveRefusal.nameTaken
             }

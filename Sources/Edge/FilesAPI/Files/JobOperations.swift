@@ -39,8 +39,7 @@ enum JobOperations {
     }
 
     private static func all(_ request: FilesRequest) async throws -> [DriveJob] {
-        let jobs = try self.jobs(request)
-        return try await jobs.jobs(deadline: request.deadline)
+        try await self.jobs(request).jobs()
     }
 
     static func list(_ request: FilesRequest) async throws {

@@ -41,7 +41,7 @@ enum MassDeletionOperations {
         var (restored, failed, isTruncated) = (0, 0, false)
         do {
             (restored, failed, isTruncated) = try await request.drive(drive).restoreAll(
-                since: since, until: until, stepTimeout: .seconds(30))
+                since: since, until: until)
         } catch DriveRefusal.noSuchDrive {
             // A missing drive must look like one that the user can't see, whose trash appears
             // empty.

@@ -7,9 +7,6 @@ import Primitives
 
 /// `COPY` and `MOVE` (RFC 4918 §9.8, §9.9).
 package enum CopyMoveMethods {
-    /// The timeout for each item of a copied folder.
-    private static let stepTimeout: Duration = .seconds(30)
-
     static func copy(_ request: DAVRequest, _ path: DAVPath) async throws {
         try await self.transfer(request, path, isMove: false)
     }
@@ -118,8 +115,7 @@ package enum CopyMoveMethods {
                 .move(source.path, to: target.path, replaces: precondition != .absent)
         }
         let copy = self.copy(of: source, to: target, if: precondition, request)
-        return try await request.drives.move(
-            copy, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
+        return try await request.drives.move(copy, on: request.exchange.loop)
     }
 
     private static func copy(
@@ -132,9 +128,9 @@ package enum CopyMoveMethods {
         let wanted = self.copy(of: source, to: target, if: precondition, request)
         let loop = request.exchange.loop
         guard item.isFolder, depth == .item else {
-            return try await request.drives.copy(wanted, on: loop, stepTimeout: Self.stepTimeout)
+            return try await request.drives.copy(wanted, on: loop)
         }
-        return try await request.drives.createFolder(wanted, of: item, on: loop, Self.stepTimeout)
+        return try await request.drives.createFolder(wanted, of: item)
     }
 
     private static func copy(
