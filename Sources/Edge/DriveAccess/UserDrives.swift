@@ -26,8 +26,8 @@ package struct UserDrives: Sendable {
         for recipient in [self.subject.user] + self.subject.teams.map(\.team) {
             let query = SharesQuery(with: recipient, for: self.subject.user)
             // Skip what the user has shared with their own teams.
-            shares += try await self.access.all(query, limit: .max, deadline: self.deadline).filter
-            {
+            let all = try await self.access.all(query, limit: .max, deadline: self.deadline)
+            shares += all.filter {
                 ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != self.subject.user
             }
         }

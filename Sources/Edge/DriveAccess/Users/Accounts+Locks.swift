@@ -16,7 +16,7 @@ extension Accounts {
         brief.credential = .clusterOperator
         brief.deadline = min(self.deadline, self.environment.now + Self.lockRevocationTimeout)
         do {
-            let user = try await self.cluster.query(UserQuery(name), deadline: brief.deadline).found
+            let user = try await brief.find(UserQuery(name))
             let remaining = user.flatMap { $0.isDisabled || $0.isRemoved ? nil : $0.teams }
             for principal in teams ?? [name] + (user?.teams.map(\.team) ?? []) {
                 for drive in try await brief.drives(editableBy: principal) {
@@ -33,10 +33,7 @@ extension Accounts {
 
     /// Returns the drives that a user or team owns, and those of their first page of shares.
     private func drives(editableBy principal: UserName) async throws -> [BucketName] {
-        let shares = try await self.cluster.query(
-            SharesQuery(with: principal), deadline: self.deadline
-        )
-        .found
+        let shares = try await self.find(SharesQuery(with: principal))
         let editable = (shares?.items ?? []).filter { $0.notice.role ?? .viewer >= .editor }
         let drives =
             try await self.drives(of: principal)

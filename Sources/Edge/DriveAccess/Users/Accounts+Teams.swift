@@ -15,7 +15,7 @@ extension Accounts {
     ///
     /// - Throws: `.noSuchTeam` if it doesn't exist or was removed.
     package func team(_ name: UserName) async throws -> Team {
-        let team = try await self.cluster.query(TeamQuery(name), deadline: self.deadline).found
+        let team = try await self.find(TeamQuery(name))
         guard let team, !team.isRemoved else { throw AccountError.noSuchTeam(name) }
         return team
     }

@@ -12,7 +12,7 @@ extension Accounts {
     }
 
     package func hasTwoFactor(_ user: UserName) async throws -> Bool {
-        try await self.cluster.query(TwoFactorQuery(of: user), deadline: self.deadline).found != nil
+        try await self.find(TwoFactorQuery(of: user)) != nil
     }
 
     /// Turns on two-factor authentication, and returns single-use recovery codes.

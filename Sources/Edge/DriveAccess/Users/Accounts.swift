@@ -50,6 +50,10 @@ package struct Accounts: Sendable {
         self.deadline = deadline
     }
 
+    func find<Q: Query>(_ query: Q) async throws -> Q.Answer? {
+        try await self.cluster.query(query, deadline: self.deadline).found
+    }
+
     func submit<C: Command>(_ command: C) async throws -> C.Outcome {
         switch self.credential {
         case .clusterOperator:
@@ -171,14 +175,10 @@ package struct Accounts: Sendable {
     private func claimEmail(in changes: UserChanges, for name: UserName) async throws {
         guard changes.confirmsEmail, let email = changes.email, !email.isEmpty else { return }
         guard let address = EmailAddress(email) else { throw AccountError.badEmail }
-        let claimant = try await self.cluster.query(
-            EmailClaimQuery(address), deadline: self.deadline
-        )
-        .found
+        let claimant = try await self.find(EmailClaimQuery(address))
         guard claimant != name else { return }
         if let claimant {
-            let other = try await self.cluster.query(UserQuery(claimant), deadline: self.deadline)
-                .found
+            let other = try await self.find(UserQuery(claimant))
             guard other?.confirmedEmail != address else { throw AccountError.emailTaken(address) }
         }
         let claim = ClaimEmail(address, for: name, replacing: claimant)
@@ -229,7 +229,7 @@ package struct Accounts: Sendable {
         }
         try await self.requireUser(name)
         try await self.requireOtherAdministrator(name)
-        let user = try await self.cluster.query(UserQuery(name), deadline: self.deadline).found
+        let user = try await self.find(UserQuery(name))
         for membership in user?.teams ?? [] {
             try await self.setRole(nil, of: name, in: membership.team)
         }
@@ -257,7 +257,7 @@ package struct Accounts: Sendable {
 
     /// Returns whether a user exists and wasn't removed.
     package func exists(_ name: UserName) async throws -> Bool {
-        let user = try await self.cluster.query(UserQuery(name), deadline: self.deadline).found
+        let user = try await self.find(UserQuery(name))
         return user.map { !$0.isRemoved } ?? false
     }
 
@@ -271,29 +271,15 @@ package struct Accounts: Sendable {
     /// Returns the display names of users and teams, omitting those who have none or whose group is
     /// unavailable.
     package func displayNames(of names: Set<UserName>) async -> [UserName: String] {
-        await withTaskGroup(of: (UserName, String).self) { group in
-            var found: [UserName: String] = [:]
-            for (place, name) in names.enumerated() {
-                if place >= Self.maxConcurrentLookups, let (name, text) = await group.next() {
-                    found[name] = text
-                }
-                group.addTask {
-                    let text = await self.displayName(of: name)
-                    return (name, text)
-                }
-            }
-            for await (name, text) in group { found[name] = text }
-            return found.filter { !$0.value.isEmpty }
+        let results = await DriveAccess.concurrently(Array(names), limit: Self.maxConcurrentLookups)
+        { name in
+            let user = try await self.find(UserQuery(name))
+            if let user { return (name, user.displayName) }
+            return (name, try await self.find(TeamQuery(name))?.displayName ?? "")
         }
-    }
-
-    private func displayName(of name: UserName) async -> String {
-        do throws(ClusterError) {
-            let user = try await self.cluster.query(UserQuery(name), deadline: self.deadline).found
-            if let user { return user.displayName }
-            let team = try await self.cluster.query(TeamQuery(name), deadline: self.deadline).found
-            return team?.displayName ?? ""
-        } catch { return "" }
+        var found: [UserName: String] = [:]
+        for case .success(let (name, text)) in results where !text.isEmpty { found[name] = text }
+        return found
     }
 
     // MARK: Passwords

@@ -78,22 +78,13 @@ extension DesktopDevice {
         }
         for start in stride(from: 0, to: parts.count, by: Self.maxConcurrency) {
             let (drives, deadline) = (self.request.drives, self.request.deadline)
-            let errors = await withTaskGroup(of: (any Error)?.self) { group in
-                for part in parts[start...].prefix(Self.maxConcurrency) {
-                    let (name, subject) = (self.drive, self.request.subject)
-                    group.addTask {
-                        do {
-                            try await drives.drive(name, for: subject, deadline: deadline).delete(
-                                ItemPath(from: part.number), precondition: .change(part.change))
-                            return nil
-                        } catch {
-                            return error.isLostRace ? nil : error
-                        }
-                    }
-                }
-                return await group.reduce(into: []) { $0.append($1) }
+            let (name, subject) = (self.drive, self.request.subject)
+            let batch = Array(parts[start...].prefix(Self.maxConcurrency))
+            let results = await DriveAccess.concurrently(batch) { part in
+                try await drives.drive(name, for: subject, deadline: deadline).delete(
+                    ItemPath(from: part.number), precondition: .change(part.change))
             }
-            if let failure = errors.compactMap(\.self).first { throw failure }
+            for case .failure(let error) in results where !error.isLostRace { throw error }
         }
     }
 }

@@ -38,31 +38,18 @@ struct DesktopDevice: SyncDevice {
 
     /// Starts a run in each mounted folder, and returns the ETags that differ for this device.
     private func startRuns(in mounts: [FoundMount]) async throws -> [DriveItem: String] {
-        typealias Outcome = Result<[DriveItem: String], any Error>
         let drives = Dictionary(grouping: mounts.filter(\.place.item.isFolder)) {
             $0.mount.item.drive
         }
         .sorted { $0.key < $1.key }
+        .map { (notes: DeviceNotes(self.request, in: $0), folders: $1.map(\.place.item)) }
         let deadline = self.request.deadline
         var etags: [DriveItem: String] = [:]
-        for start in stride(from: 0, to: drives.count, by: Self.maxConcurrency) {
-            let outcomes = await withTaskGroup(of: Outcome.self) { group in
-                for (drive, mounts) in drives[start...].prefix(Self.maxConcurrency) {
-                    let notes = DeviceNotes(self.request, in: drive)
-                    let folders = mounts.map(\.place.item)
-                    group.addTask {
-                        do {
-                            return .success(
-                                try await notes.noteListing(
-                                    of: nil, entries: folders, startingRunsAt: folders,
-                                    deadline: deadline))
-                        } catch { return .failure(error) }
-                    }
-                }
-                return await group.reduce(into: [Outcome]()) { $0.append($1) }
-            }
-            for outcome in outcomes { etags.merge(try outcome.get()) { $1 } }
+        let outcomes = await DriveAccess.concurrently(drives, limit: Self.maxConcurrency) {
+            try await $0.notes.noteListing(
+                of: nil, entries: $0.folders, startingRunsAt: $0.folders, deadline: deadline)
         }
+        for outcome in outcomes { etags.merge(try outcome.get()) { $1 } }
         return etags
     }
 

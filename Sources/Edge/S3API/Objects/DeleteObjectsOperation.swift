@@ -1,4 +1,5 @@
 import Catalog
+import DriveAccess
 import Formats
 import Gateway
 import ObjectAccess
@@ -26,46 +27,34 @@ enum DeleteObjectsOperation {
         _ items: [DeleteDocument.Item], in bucket: BucketName, _ request: S3Request
     ) async -> [ItemDeletion] {
         let (stores, deadline) = (request.stores, request.deadline)
-        var outcomes = [ItemDeletion](repeating: .deleted(marker: nil), count: items.count)
-        await withTaskGroup(of: (Int, ItemDeletion).self) { group in
-            for (position, item) in items.enumerated() {
-                if position >= self.deletesInFlight, let (done, outcome) = await group.next() {
-                    outcomes[done] = outcome
-                }
-                group.addTask {
-                    let result = await self.delete(item, in: bucket, of: stores, by: deadline)
-                    return (position, result)
-                }
-            }
-            for await (done, outcome) in group { outcomes[done] = outcome }
+        let results = await DriveAccess.concurrently(items, limit: self.deletesInFlight) {
+            try await self.delete($0, in: bucket, of: stores, by: deadline)
         }
-        return outcomes
+        return results.map { result in
+            do { return try result.get() } catch { return .refused(S3Refusal(of: error)) }
+        }
     }
 
     private static func delete(
         _ item: DeleteDocument.Item, in bucket: BucketName, of stores: ObjectStores,
         by deadline: Instant
-    ) async -> ItemDeletion {
+    ) async throws -> ItemDeletion {
         guard let key = item.object else { return .refused(S3Refusal(.keyTooLong)) }
-        do {
-            if let text = item.version {
-                guard let version = VersionName(text) else {
-                    return .refused(S3Refusal(.noSuchVersion))
-                }
-                guard item.precondition == .none else {
-                    return .refused(ObjectOperations.versionWithCondition)
-                }
-                let wasMarker = try await stores.plain.delete(
-                    version, of: key, in: bucket, deadline: deadline)
-                return .deleted(marker: wasMarker ? version : nil)
+        if let text = item.version {
+            guard let version = VersionName(text) else {
+                return .refused(S3Refusal(.noSuchVersion))
             }
-            let deletion = try await stores.store(of: bucket, deadline: deadline).delete(
-                key, in: bucket, precondition: item.precondition, deadline: deadline)
-            guard case .hidden(let marker) = deletion else { return .deleted(marker: nil) }
-            return .deleted(marker: VersionName(of: marker))
-        } catch {
-            return .refused(S3Refusal(of: error))
+            guard item.precondition == .none else {
+                return .refused(ObjectOperations.versionWithCondition)
+            }
+            let wasMarker = try await stores.plain.delete(
+                version, of: key, in: bucket, deadline: deadline)
+            return .deleted(marker: wasMarker ? version : nil)
         }
+        let deletion = try await stores.store(of: bucket, deadline: deadline).delete(
+            key, in: bucket, precondition: item.precondition, deadline: deadline)
+        guard case .hidden(let marker) = deletion else { return .deleted(marker: nil) }
+        return .deleted(marker: VersionName(of: marker))
     }
 }
 

@@ -78,9 +78,16 @@ package struct FoundMounts {
         let list = try await mounts.list(of: subject, bypassCache: true, deadline: deadline)
         guard list.revision.rawValue != 0 else { return }
         var found: [FoundMount] = []
-        for start in stride(from: 0, to: list.items.count, by: Self.maxConcurrency) {
-            found += try await Self.find(
-                list.items[start...].prefix(Self.maxConcurrency), for: subject, drives, deadline)
+        let places = await DriveAccess.concurrently(list.items, limit: Self.maxConcurrency) {
+            try await drives.drive($0.item.drive, for: subject, deadline: deadline)
+                .find(ItemPath(from: $0.item.number)).place
+        }
+        for (mount, place) in zip(list.items, places) {
+            do {
+                found.append(FoundMount(mount: mount, place: try place.get()))
+            } catch DriveRefusal.noSuchItem, DriveRefusal.noSuchDrive {
+                // The item was permanently deleted, or the grant was revoked or is upload-only.
+            }
         }
         let marks = found.map { found in
             "\(found.mount.item.drive):\(found.place.item.davETag):\(found.place.role)"
@@ -100,39 +107,5 @@ package struct FoundMounts {
     /// Returns the ETag of the tree's root.
     package func etag(of root: Item) -> String {
         self.mark.map { "\(root.davETag)-\($0)" } ?? root.davETag
-    }
-
-    private static func find(
-        _ mounts: ArraySlice<MountedItem>, for subject: Subject, _ drives: DriveAccess,
-        _ deadline: Instant
-    ) async throws -> [FoundMount] {
-        let results = await withTaskGroup(of: (Int, Result<FoundItem, any Error>).self) { group in
-            for (place, mount) in zip(mounts.indices, mounts) {
-                group.addTask {
-                    do {
-                        let found = try await drives.find(
-                            ItemPath(from: mount.item.number), in: mount.item.drive, for: subject,
-                            deadline: deadline)
-                        return (place, .success(found))
-                    } catch { return (place, .failure(error)) }
-                }
-            }
-            var results: [Int: Result<FoundItem, any Error>] = [:]
-            for await (place, result) in group { results[place] = result }
-            return results
-        }
-        var found: [FoundMount] = []
-        for (place, mount) in zip(mounts.indices, mounts) {
-            switch results[place] {
-            case .success(let item): found.append(FoundMount(mount: mount, place: item.place))
-            // The item was permanently deleted, or the grant was revoked or is upload-only.
-            case .failure(DriveRefusal.noSuchItem), .failure(DriveRefusal.noSuchDrive): continue
-            case .failure(let failure): throw failure
-            case nil:
-                throw DAVProblem(
-                    Refusal(.internalError, cause: "a mount lookup returned no result"))
-            }
-        }
-        return found
     }
 }
