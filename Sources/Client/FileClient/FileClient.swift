@@ -2,9 +2,10 @@
 // removes files over S3 and the files API, verifies checksums, resumes interrupted transfers, and
 // fails over between edges.
 //
-// Start with `FileClient` and its extensions in Transfers/. `ObjectClient` speaks S3, `DriveClient`
-// speaks the files API, and both send their requests through `EdgeClient`, which retries them.
-// Paths/ interprets the paths that users type. Caches/ downloads through a cache node.
+// Start with `FileClient` and its extensions in Transfers/. What differs between buckets and drives
+// is in Stores/. `ObjectClient` speaks S3, `DriveClient` speaks the files API, and both send their
+// requests through `EdgeClient`, which retries them. Paths/ interprets the paths that users type.
+// Caches/ downloads through a cache node.
 
 import Cryptography
 import IORuntime
@@ -71,53 +72,58 @@ package final class FileClient: Sendable {
     /// Closes idle connections.
     package func close() { self.edges.close() }
 
-    /// Runs `work` concurrently for the object `path.key` and every object in the folder of that
-    /// name.
-    ///
-    /// A failure of one object is reported and counted in `progress`, and the others continue.
-    ///
-    /// - Parameters:
-    ///   - folderError: An error to throw if the folder has any objects.
-    ///   - choose: Filters a page of objects down to those that need the work.
-    /// - Throws: An error that would affect all objects, or `.noSuchObject` if nothing matches and
-    ///   `path` is not a bucket.
+    /// Returns the operations for a path's bucket or drive.
+    package func store(of path: RemotePath) -> any RemoteStore {
+        path.home == .bucket ? BucketStore(client: self) : DriveStore(client: self)
+    }
+
+    /// Runs `work` concurrently for each object that `forEachPage` finds. A failure of one object
+    /// is reported and counted, and the others continue.
     func forEachObject(
-        at path: RemotePath, _ filter: PathFilter, _ progress: TransferProgress,
-        report: @escaping @Sendable (TransferEvent) -> Void, folderError: FileClientError? = nil,
-        needsHashes: Bool = false,
-        choosing choose: @Sendable ([RemoteObject]) async -> [RemoteObject] = { $0 },
+        at path: RemotePath, _ transfer: Transfer, folderError: FileClientError? = nil,
         _ work: @escaping @Sendable (RemoteObject) async throws(FileClientError) -> Void
     ) async throws(FileClientError) {
-        let stop = TransferStop()
-        let transfer: @Sendable (RemoteObject) async -> Void = { object in
-            do throws(FileClientError) { try await work(object) } catch {
-                progress.failed(bytes: object.sizeBytes)
-                if error.isFatal { stop.end(with: error) } else { report(.failed(error)) }
+        try await self.forEachPage(at: path, transfer, folderError: folderError) { objects in
+            await self.inParallel(objects, until: transfer.stop) { object in
+                await transfer.attempt(sizeBytes: object.sizeBytes) {
+                    () async throws(FileClientError) in
+                    try await work(object)
+                }
             }
         }
+    }
+
+    /// Finds the object `path.key` and every object in the folder of that name. Counts those that
+    /// the transfer's filter selects, and passes them to `work` page by page.
+    ///
+    /// - Parameter folderError: An error to throw if the folder has any objects.
+    /// - Throws: An error that would affect all objects, or `.noSuchObject` if nothing matches and
+    ///   `path` is not a bucket.
+    func forEachPage(
+        at path: RemotePath, _ transfer: Transfer, folderError: FileClientError? = nil,
+        _ work: ([RemoteObject]) async -> Void
+    ) async throws(FileClientError) {
+        let (store, progress) = (self.store(of: path), transfer.progress)
         var foundAny = false
-        if !path.isBucket, !path.isFolder, let object = try await self.objects.head(path) {
-            foundAny = true
-            if filter.wants(CopyPlan.filteredName(of: object.key, below: path)) {
-                progress.found(files: 1, bytes: object.sizeBytes)
-                await transfer(object)
-            }
-        }
-        var token: String?
-        repeat {
-            let page = try await self.objects.list(
-                path.with(key: path.folderPrefix), after: token, needsHashes: needsHashes)
-            token = page.next
-            if !page.objects.isEmpty, let folderError { throw folderError }
-            foundAny = foundAny || !page.objects.isEmpty
-            let wanted = page.objects.filter {
-                filter.wants(CopyPlan.filteredName(of: $0.key, below: path))
+        func take(_ objects: [RemoteObject], isLast: Bool) async throws(FileClientError) {
+            foundAny = foundAny || !objects.isEmpty
+            let wanted = objects.filter {
+                transfer.options.filter.wants(CopyPlan.filteredName(of: $0.key, below: path))
             }
             progress.found(files: wanted.count, bytes: wanted.reduce(0) { $0 &+ $1.sizeBytes })
-            if token == nil { progress.foundAll() }
-            await self.inParallel(await choose(wanted), until: stop, transfer)
-            if let failure = stop.error { throw failure }
-        } while token != nil
+            if isLast { progress.foundAll() }
+            await work(wanted)
+            if let failure = transfer.stop.error { throw failure }
+        }
+        if !path.isBucket, !path.isFolder, let object = try await store.object(at: path) {
+            try await take([object], isLast: false)
+        }
+        try await store.list(path.with(key: path.folderPrefix), isDeep: true) {
+            (page) async throws(FileClientError) in
+            if !page.objects.isEmpty, let folderError { throw folderError }
+            try await take(page.objects, isLast: page.next == nil)
+            return true
+        }
         // An empty bucket is fine, but a misspelled key is an error.
         if !foundAny, !path.isBucket { throw .noSuchObject(path) }
     }

@@ -38,7 +38,8 @@ enum CatCommand {
                         + "\(paths[0]) --version \(version)")
             }
             for path in paths {
-                let isTaken = try await client.objects.stream(path, version: version) { bytes in
+                let store = client.store(of: path)
+                let isTaken = try await store.stream(path, version: version) { bytes in
                     // A slow pipe must not block the event loop.
                     await environment.blocking(.disk) { Terminal.write(bytes, to: .output) }
                 }

@@ -37,7 +37,7 @@ enum DiskUsageCommand {
                     try await client.objects.buckets().map { RemotePath(bucket: $0.name) }
                 }
             for path in paths {
-                try await client.objects.usage(of: path, depth: depth) { usage in
+                try await client.store(of: path).usage(of: path, depth: depth) { usage in
                     isWritten = Terminal.write(text.line(usage), to: .output)
                     return isWritten
                 }

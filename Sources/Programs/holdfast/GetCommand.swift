@@ -14,8 +14,6 @@ enum GetCommand {
             In a bucket, DST is always a directory, and BUCKET/PREFIX/a/b becomes DST/a/b.
 
             Each file is verified and then renamed into place, replacing an existing one.
-            Into an empty directory, a drive's small files are downloaded as one archive,
-            without checksums unless you pass --verify.
 
               --include PATTERN  download only matching objects; see holdfast help patterns
               --exclude PATTERN  skip matching objects

@@ -128,8 +128,7 @@ struct ObjectList {
         let item = try await DriveItem(path, typedAs: text, drives)
         let file = item.file
         guard file.isFolder else {
-            let object = RemoteObject(
-                key: item.path.key, sizeBytes: file.sizeBytes, lastModified: file.updated, etag: "")
+            let object = RemoteObject(file, key: item.path.key)
             return Terminal.write(self.line(object, as: text), to: .output)
         }
         if hasHeading, !self.isJSON { OutputLine.write("\(TransferText.printable(text)):") }
@@ -151,17 +150,16 @@ struct ObjectList {
     private func showKeys(
         _ path: RemotePath, omitting prefix: String, _ client: FileClient
     ) async throws(FileClientError) -> Bool {
-        var token: String?
-        repeat {
-            let page = try await client.objects.list(
-                path, delimiter: self.isRecursive ? nil : "/", after: token)
+        var (isFirst, isWritten) = (true, true)
+        try await client.store(of: path).list(path, isDeep: self.isRecursive) {
+            (page) throws(FileClientError) in
             // A drive's folder is known to exist, but a prefix exists only through its keys.
-            if prefix.isEmpty, !path.isBucket, token == nil, page.next == nil, page.objects.isEmpty,
+            if prefix.isEmpty, !path.isBucket, isFirst, page.next == nil, page.objects.isEmpty,
                 page.commonPrefixes.isEmpty
             {
                 throw .noSuchObject(path)
             }
-            token = page.next
+            isFirst = false
             let folders = page.commonPrefixes.map { (key: $0, line: self.line(folder: $0)) }
             let objects = page.objects.filter { $0.key != prefix }.map { object in
                 let name = Substring(object.key.utf8.dropFirst(prefix.utf8.count))
@@ -170,9 +168,10 @@ struct ObjectList {
             let entries = (folders + objects).sorted {
                 $0.key.utf8.lexicographicallyPrecedes($1.key.utf8)
             }
-            guard Terminal.write(entries.map(\.line).joined(), to: .output) else { return false }
-        } while token != nil
-        return true
+            isWritten = Terminal.write(entries.map(\.line).joined(), to: .output)
+            return isWritten
+        }
+        return isWritten
     }
 
     private func line(folder: String) -> String {

@@ -42,14 +42,14 @@ enum MakeFolderCommand {
     private static func create(
         _ path: RemotePath, withParents: Bool, _ client: FileClient
     ) async throws(FileClientError) {
-        let folder = path.with(key: path.folderPrefix)
+        let (store, folder) = (client.store(of: path), path.with(key: path.folderPrefix))
         guard let drives = client.drives, path.home != .bucket else {
-            try await client.objects.ensureBucket(of: path)
+            try await store.prepare(path)
             if path.isBucket {
                 // Fails if the bucket belongs to someone else.
                 _ = try await client.objects.list(path, delimiter: "/")
             } else {
-                try await client.objects.createFolder(folder)
+                try await store.createFolder(folder)
             }
             return
         }
@@ -63,7 +63,7 @@ enum MakeFolderCommand {
                 throw .noSuchFile(path: parent.description)
             }
         }
-        try await client.objects.createFolder(folder)
+        try await store.createFolder(folder)
         // Creating is idempotent, so it doesn't report a file that is in the way.
         guard try await drives.kind(of: path) == .folder else { throw .notAFolder("\(path)") }
     }

@@ -97,7 +97,7 @@ enum PutCommand {
         let display = ProgressDisplay(
             "uploaded", progress, isQuiet: options.flag("quiet"), environment)
         try await ClientCommand.runTransfer(client, environment, display) {
-            try await client.objects.ensureBucket(of: object)
+            try await client.store(of: object).prepare(object)
             try await client.put(
                 readingFrom: { (count) async throws(FileClientError) in
                     let bytes = await environment.blocking(.disk) { Terminal.readInput(count) }

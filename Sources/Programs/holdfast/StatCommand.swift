@@ -91,8 +91,9 @@ private enum StatText {
         guard !path.isBucket || path.home == .sharedDrive else {
             return try await Self.bucket(path, client, isJSON: isJSON)
         }
-        guard let object = try await client.objects.metadata(path) else {
-            throw try await client.objects.isFolder(path) ? .isFolder(path) : .noSuchObject(path)
+        let store = client.store(of: path)
+        guard let object = try await store.metadata(path, version: nil) else {
+            throw try await store.isFolder(path) ? .isFolder(path) : .noSuchObject(path)
         }
         guard isJSON else { return Self.lines(of: object) }
         return JSONLine.text(

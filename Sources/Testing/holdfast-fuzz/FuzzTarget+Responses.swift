@@ -68,7 +68,9 @@ extension FuzzTarget {
             do { return try await $0.drives.file(at: Self.path) } catch { return "\(error)" }
         },
         ScriptedEdge.target("listing", Self.folder, Self.page) {
-            try await $0.client.objects.usage(of: Self.path.with(key: ""), depth: 1) { _ in true }
+            try await $0.client.store(of: Self.path).usage(of: Self.path.with(key: ""), depth: 1) {
+                _ in true
+            }
         },
         ScriptedEdge.target("hashes", #"{"id":"d:1","children":\#(Self.page)}"#) {
             try await $0.drives.hashes(inFolder: "d")
@@ -103,18 +105,13 @@ extension FuzzTarget {
             _ = try await rewind.preview(to: "t")
             return try await rewind.rewind(to: "t") { _ in }
         },
-        ScriptedEdge.target(
-            "archive", Self.folder.replacing(#""files":1"#, with: #""files":8"#),
-            String(decoding: Self.tarSample, as: UTF8.self)
-        ) {
-            // An archive is used only for a new directory.
+        ScriptedEdge.target("get", Self.folder, Self.page, "{\"length\":1}\na") {
             try await $0.client.get(
-                Self.path, into: "/archive-\($0.environment.now.nanoseconds)",
-                progress: TransferProgress()
+                Self.path.with(key: ""), into: "/local", progress: TransferProgress()
             ) { _ in }
         },
         ScriptedEdge.target("put", Self.file) {
-            try await $0.client.objects.put(bytes: Self.content, as: Self.path)
+            try await $0.client.store(of: Self.path).put(bytes: Self.content, as: Self.path)
         },
     ]
 

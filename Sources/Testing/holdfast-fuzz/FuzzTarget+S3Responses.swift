@@ -29,7 +29,7 @@ extension FuzzTarget {
             "etag: \"b6ff9a06b7e20bcb2858c5b8ff744aea-1\"\nx-amz-meta-holdfast-part-bytes: 8\n"
                 + "last-modified: Sun, 06 Nov 1994 08:49:37 GMT\nx-amz-meta-mtime: 1.5\n\n1",
             "206 content-range: bytes 0-0/1\n\na"
-        ) { try await $0.client.objects.stream(Self.object) { _ in true } },
+        ) { try await $0.client.store(of: Self.object).stream(Self.object) { _ in true } },
         ScriptedEdge.target(
             "s3-get", Self.listing, Self.etag + "x-amz-meta-executable: true\n\na"
         ) { user in

@@ -28,16 +28,18 @@ import Testing
     @Test func `batches are bounded and include every small file`() {
         let small = self.planned(Array(repeating: 1, count: 2_500))
         let fast = Pace(requestBytes: 16 << 20, requestsInFlight: 4)
-        let byCount = Array(BatchUpload.batches(of: small) { fast })
+        let byCount = Array(Pace.batches(of: small, size: \.sizeBytes) { fast })
         #expect(byCount.map(\.count) == [1_000, 1_000, 500])
         #expect(byCount.flatMap { $0 } == small)
         let larger = self.planned(Array(repeating: Self.mebibyte / 4, count: 70))
-        #expect(BatchUpload.batches(of: larger) { fast }.map(\.count) == [31, 31, 8])
+        let bySize = Pace.batches(of: larger, size: \.sizeBytes) { fast }
+        #expect(bySize.map(\.count) == [31, 31, 8])
     }
 
     @Test func `each batch follows the current pace, and has at least one file`() {
         var sizes: ArraySlice = [1 << 20, 64 << 10]
-        let batches = BatchUpload.batches(of: self.planned(Array(repeating: 256 << 10, count: 7))) {
+        let files = self.planned(Array(repeating: 256 << 10, count: 7))
+        let batches = Pace.batches(of: files, size: \.sizeBytes) {
             Pace(requestBytes: sizes.popFirst() ?? 512 << 10, requestsInFlight: 4)
         }
         #expect(batches.map(\.count) == [4, 1, 2])
@@ -64,12 +66,4 @@ import Testing
         #expect(ContentCheck("abc", sizeBytes: 3) == nil)
     }
 
-    @Test func `a listing token round-trips`() {
-        let folders = [
-            DriveListing.Folder(id: "bob:1", prefix: "", cursor: "x"),
-            DriveListing.Folder(id: "bob:2", prefix: "a \"b\"/", cursor: nil),
-        ]
-        #expect(DriveListing.folders(in: DriveListing.token(of: folders)) == folders)
-        #expect(DriveListing.folders(in: "x") == nil)
-    }
 }

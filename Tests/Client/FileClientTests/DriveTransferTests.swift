@@ -51,10 +51,10 @@ import Testing
     }
 
     @Test(arguments: [nil, 700, 9_000])
-    func `a folder is downloaded as an archive, and the rest individually if it is truncated`(
+    func `a folder is downloaded as one batch, and the rest as another if it is truncated`(
         cutAfter: Int?
     ) {
-        let world = EdgeWorld(troubles: [cutAfter.map { [.cutAfter($0)] } ?? []], pageKeys: 3)
+        let world = EdgeWorld(troubles: [cutAfter.map { [.cutAfter($0)] } ?? []])
         for (name, bytes) in Self.files { world.store.set("ada", "box/\(name)", bytes) }
         world.run(configure: Self.configure) { client, environment in
             let progress = TransferProgress()
@@ -70,12 +70,11 @@ import Testing
             #expect(progress.counts.bytesDone == progress.counts.bytes)
             #expect(progress.counts.isTotalKnown)
         }
-        #expect(self.count("GET /v1/archive/ada/box", world) == 1)
-        #expect((self.count("GET /v1/content/", world) > 0) == (cutAfter != nil))
+        #expect(self.count("POST /v1/fetch", world) == (cutAfter == nil ? 1 : 2))
     }
 
-    @Test func `a corrupt file in an archive is downloaded again`() {
-        let world = EdgeWorld(troubles: [[.corrupt]], pageKeys: 3)
+    @Test func `a corrupt file in a batch is downloaded again`() {
+        let world = EdgeWorld(troubles: [[.corrupt]])
         for (name, bytes) in Self.files { world.store.set("ada", "box/\(name)", bytes) }
         world.run(configure: Self.configure) { client, environment in
             let progress = TransferProgress()
@@ -93,10 +92,10 @@ import Testing
             #expect(progress.counts.filesDone == Self.files.count)
             #expect(executable.count == 1)
         }
-        #expect(self.count("GET /v1/content/", world) == 1)
+        #expect(self.count("POST /v1/fetch", world) == 2)
     }
 
-    @Test func `an archive that fills the disk leaves only whole files`() {
+    @Test func `a batch that fills the disk leaves only whole files`() {
         let world = EdgeWorld(pageKeys: 3)
         for (name, bytes) in Self.files { world.store.set("ada", "box/\(name)", bytes) }
         let disk = world.user.disk
@@ -121,12 +120,10 @@ import Testing
         world.run(configure: Self.configure) { client, _ in
             let folder = try #require(RemotePath(FakeEdge.id("box")))
             var keys: [String] = []
-            var token: String?
-            repeat {
-                let page = try await client.objects.list(folder, after: token)
+            try await client.store(of: folder).list(folder, isDeep: true) { page in
                 keys += page.objects.map(\.key)
-                token = page.next
-            } while token != nil
+                return true
+            }
             #expect(keys.sorted() == Self.files.keys.sorted())
             // The contents of each folder are contiguous.
             let folders = keys.compactMap(\.first)

@@ -17,19 +17,16 @@ extension FakeEdge {
         let rest = words.dropFirst().joined(separator: "/")
         switch (head.method, words.first ?? "") {
         case (.get, "files"):
-            let key = words.count > 1 ? Self.key(words[1]) : Self.key(Self.value("path", head))
-            if words.last == "children" { return try await self.children(of: key, head, exchange) }
+            let key = Self.key(Self.value("path", head))
             guard let file = self.describe(key) else { return try await self.refuseFile(exchange) }
             try await self.answer(file, exchange)
-        case (.get, "content"), (.head, "content"):
-            try await self.get(Self.drive, Self.key(rest), head, exchange, nil)
+        case (.get, "tree"): try await self.tree(below: Self.key(rest), head, exchange)
         case (.put, "content"):
             let body = try await exchange.collectBody(limit: 1 << 28)
             self.store.set(Self.drive, Self.key(rest), body)
-            let hash = Hex.encode(SHA256.hash(SHA256.hash(body)))
-            try await self.answer(["content_hash": .text(hash)], exchange)
+            try await self.answer(["content_hash": Self.hash(body)], exchange)
         case (.post, "batch"): try await self.storeBatch(exchange)
-        case (.get, "archive"): try await self.pack(Self.key(rest), exchange)
+        case (.post, "fetch"): try await self.fetch(exchange)
         default: try await exchange.respond(OutgoingResponse(.methodNotAllowed))
         }
     }
@@ -75,12 +72,18 @@ extension FakeEdge {
 
     private func describe(_ key: String) -> JSONValue? {
         let name = key.split(separator: "/").last.map(String.init) ?? Self.drive
+        let parent = key.split(separator: "/").dropLast().joined(separator: "/")
         var document: [JSONValue.Member] = [
             .init("id", .text(Self.id(key))), .init("name", .text(name)),
+            .init("parent_id", .text(Self.id(parent))),
             .init("path", .text(key.isEmpty ? Self.drive : "\(Self.drive)/\(key)")),
         ]
         if let content = self.store.content(Self.drive, key) {
-            document += [.init("kind", "file"), .init("size", .integer(content.count))]
+            document += [
+                .init("kind", "file"), .init("size", .integer(content.count)),
+                .init("version_id", "v"),
+                .init("content_hash", Self.hash(content)), .init("executable", .bool(name == "0")),
+            ]
             return .object(document)
         }
         let keys = self.keys(below: key)
@@ -93,13 +96,18 @@ extension FakeEdge {
         return .object(document)
     }
 
-    private func children(
-        of folder: String, _ head: RequestHead, _ exchange: HTTPExchange
+    private static func hash(_ content: [UInt8]) -> JSONValue {
+        .text(Hex.encode(SHA256.hash(content.isEmpty ? [] : SHA256.hash(content))))
+    }
+
+    private func tree(
+        below folder: String, _ head: RequestHead, _ exchange: HTTPExchange
     ) async throws(HTTPExchangeError) {
         let prefix = folder.isEmpty ? "" : folder + "/"
         let names = Set(
-            self.keys(below: folder).map { key in
-                String(key.dropFirst(prefix.count).prefix { $0 != "/" })
+            self.keys(below: folder).flatMap { key in
+                let names = key.dropFirst(prefix.count).split(separator: "/")
+                return names.indices.map { names[...$0].joined(separator: "/") }
             })
         let after = Self.value("cursor", head)
         let left = names.sorted().filter { $0 > after }
@@ -128,34 +136,30 @@ extension FakeEdge {
             let key = Self.key(change["path"]?.text ?? "")
             guard !key.hasSuffix("odd") else { return ["problem": ["status": .integer(409)]] }
             self.store.set(Self.drive, key, content)
-            let hash = SHA256.hash(content.isEmpty ? [] : SHA256.hash(content))
-            return ["file": ["content_hash": .text(Hex.encode(hash))]]
+            return ["file": ["content_hash": Self.hash(content)]]
         }
         try await self.answer(["results": .array(results)], exchange)
     }
 
-    private func pack(_ folder: String, _ exchange: HTTPExchange) async throws(HTTPExchangeError) {
+    private func fetch(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
         let trouble = self.troubles.withLock { $0.isEmpty ? nil : $0.removeFirst() }
-        let name = folder.split(separator: "/").last.map(String.init) ?? Self.drive
-        var tar: [UInt8] = []
-        for (place, key) in self.keys(below: folder).enumerated() {
-            var content = self.store.content(Self.drive, key) ?? []
-            let path = name + key.dropFirst(folder.count)
-            var entry = ArchiveEntry(path, .file, sizeBytes: UInt64(content.count))
-            entry.contentHash = SHA256.hash(content.isEmpty ? [] : SHA256.hash(content))
-            entry.isExecutable = place == 0
-            tar += TarWriter.header(of: entry)
-            if case .corrupt = trouble, place == 1 { content[0] ^= 1 }
-            tar += content + TarWriter.padding(after: UInt64(content.count))
+        let document = JSONValue(try await exchange.collectBody(limit: 1 << 20))
+        guard case .array(let files)? = document?["files"] else {
+            return try await exchange.respond(OutgoingResponse(.badRequest))
         }
-        tar += TarWriter.end
+        var body: [UInt8] = []
+        for (place, file) in files.enumerated() {
+            var content = self.store.content(Self.drive, Self.key(file["id"]?.text ?? "")) ?? []
+            if case .corrupt = trouble, place == 1 { content[0] ^= 1 }
+            body += (["length": .integer(content.count)] as JSONValue).line + content
+        }
         try exchange.start(OutgoingResponse(.ok), length: nil)
         if case .cutAfter(let count) = trouble {
-            try await exchange.write(Array(tar.prefix(count)))
+            try await exchange.write(Array(body.prefix(count)))
             try await exchange.flush()
             return exchange.abort()
         }
-        try await exchange.write(tar)
+        try await exchange.write(body)
         try exchange.finish()
     }
 }

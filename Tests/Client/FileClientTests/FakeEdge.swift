@@ -157,7 +157,7 @@ final class FakeEdge: HTTPResponder {
             OutgoingResponse(.ok, headers: Self.headers(body, withChecksum: saysHash)))
     }
 
-    func get(
+    private func get(
         _ bucket: String, _ key: String, _ head: RequestHead, _ exchange: HTTPExchange,
         _ trouble: Trouble?
     ) async throws(HTTPExchangeError) {

@@ -349,16 +349,17 @@ import Testing
         world.store.set("box", "large", Self.content)
         world.run { client, _ in
             var bytes: [UInt8] = []
-            let isWhole = try await client.objects.stream(Self.object) { piece in
+            let store = client.store(of: Self.object)
+            let isWhole = try await store.stream(Self.object) { piece in
                 bytes += piece
                 return true
             }
             #expect(isWhole)
             #expect(bytes == Self.content)
-            let isTaken = try await client.objects.stream(Self.object) { _ in false }
+            let isTaken = try await store.stream(Self.object) { _ in false }
             #expect(!isTaken)
             await #expect(throws: FileClientError.self) {
-                _ = try await client.objects.stream(RemotePath(bucket: "box", key: "no")) { _ in
+                _ = try await store.stream(RemotePath(bucket: "box", key: "no")) { _ in
                     true
                 }
             }

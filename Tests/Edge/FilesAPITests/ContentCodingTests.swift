@@ -260,7 +260,7 @@ import Testing
 
     // MARK: The client
 
-    /// One file is sent by itself, and ten as a batch and an archive.
+    /// One file is sent by itself, and ten as a batch.
     @Test(arguments: [1, 10])
     func `put and get compress text in both directions`(fileCount: Int) throws {
         try APIClient.run { _, ben in

@@ -12,7 +12,7 @@ from support.sync_client import contents
 
 
 def small_file(number):
-    """The relative path of a file of `tree`. It is too long for a basic tar header."""
+    """The relative path of a file of `tree`."""
     return f"folder {number % 7}/{'é' * 60}/{number}.txt"
 
 
@@ -46,7 +46,6 @@ def test_a_folder_keeps_its_content_and_executable_bits(ada, tree, count):
     executable = {"large": True, small_file(0): True, small_file(1): False}
     for name in executable:
         assert ada.api.send("GET", f"files?path={ada}/tree/{name}")["executable"] == executable[name]
-    # `--verify` downloads the files one by one instead of in an archive.
     for folder, *options in (["back"], ["verified", "--verify"]):
         assert f"downloaded {count} files" in ada.stderr(0, "get", *options, f"{ada}/tree", folder)
         assert contents(ada.home / folder) == contents(tree)

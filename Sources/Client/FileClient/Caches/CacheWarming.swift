@@ -5,7 +5,6 @@ import Primitives
 package struct CacheWarming: Sendable {
     /// How much of a file one signed URL is used for, so that it can't expire meanwhile.
     private static let bytesPerURL: UInt64 = 256 << 20
-    private static let linkSeconds: Int64 = 3_600
 
     private let client: FileClient
     private let node: EdgeAddress
@@ -32,7 +31,8 @@ package struct CacheWarming: Sendable {
             self.client.environment, loop: self.client.edges.loop, options: options,
             signer: RequestSigner(options), security: self.client.edges.security)
         defer { node.close() }
-        try await self.client.forEachObject(at: path, .all, progress, report: report) {
+        let transfer = Transfer(progress: progress, report: report)
+        try await self.client.forEachObject(at: path, transfer) {
             (object) async throws(FileClientError) in
             let remote = path.with(key: object.key)
             if remote.isFolder { return progress.excluded(bytes: object.sizeBytes) }
@@ -48,7 +48,7 @@ package struct CacheWarming: Sendable {
         _ range: Range<UInt64>, of path: RemotePath, at node: EdgeClient,
         _ progress: TransferProgress
     ) async throws(FileClientError) {
-        let target = Array(try await self.signedTarget(of: path).utf8)
+        let target = Array(try await self.client.store(of: path).signedTarget(of: path).utf8)
         let starts = stride(
             from: range.lowerBound, to: range.upperBound, by: Int(BlockHashes.blockBytes))
         _ = try await self.client.inSlots(Array(starts)) { (start) async throws(FileClientError) in
@@ -63,17 +63,4 @@ package struct CacheWarming: Sendable {
         }
     }
 
-    private func signedTarget(of path: RemotePath) async throws(FileClientError) -> String {
-        guard path.home != .bucket else {
-            let terms = LinkTerms(path, expiresInSeconds: Self.linkSeconds)
-            return try await self.client.links.create(terms).target
-        }
-        guard let file = try await self.client.objects.drives.file(at: path),
-            let version = DriveVersion(file, self.client)
-        else { throw .noSuchObject(path) }
-        switch try await DownloadURL.sign([version], retries: true)[0] {
-        case .success(let url): return url.target
-        case .failure(let refusal): throw .refused(refusal, subject: path.description)
-        }
-    }
 }

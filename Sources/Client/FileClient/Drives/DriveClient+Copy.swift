@@ -16,14 +16,6 @@ extension DriveClient {
             about: path, accepting: [.conflict])
     }
 
-    /// Copies one file, replacing any file at the target path.
-    func copyFile(_ source: RemotePath, to target: RemotePath) async throws(FileClientError) {
-        guard let file = try await self.file(at: source), !file.isFolder else {
-            throw .noSuchObject(source)
-        }
-        try await self.copy(file, to: target.description)
-    }
-
     /// Copies a file, or a folder recursively. A file at the target path is replaced.
     package func copy(_ file: DriveFile, to path: String) async throws(FileClientError) {
         if file.isFolder || DrivePath(path).drive != DrivePath(file.id).drive {

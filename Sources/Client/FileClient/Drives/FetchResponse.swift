@@ -41,7 +41,7 @@ final class FetchResponse {
         guard let line = try await self.line() else { return nil }
         if let problem = line["problem"] { return .failure(EdgeRefusal(problem: problem)) }
         guard let length = line["length"]?.integer(as: Int.self),
-            (0...RemoteFolder.maxSmallFileBytes).contains(length)
+            (0...TransferLimits.pieceBytes).contains(length)
         else { throw self.malformed() }
         var content: [UInt8] = []
         content.reserveCapacity(length)

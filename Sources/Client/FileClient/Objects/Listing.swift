@@ -2,20 +2,23 @@ import Formats
 import Primitives
 
 /// An object in a listing.
-package struct RemoteObject: Hashable, Sendable {
+package struct RemoteObject: Equatable, Sendable {
     package let key: String
     package let sizeBytes: UInt64
     /// The time as formatted by the edge: `2026-01-31T12:00:00.000Z`.
     package let lastModified: String
     package let etag: String
-    /// See `DriveFile.contentHash`. It is `nil` in S3 listings.
-    var contentHash: String?
-    /// See `DriveFile.modified`. It is `nil` in S3 listings.
-    var modified: Timestamp?
+    /// The item in a drive, or `nil` in S3 listings.
+    private(set) var file: DriveFile?
+
+    /// The check of the content hash, or `nil` if the listing has none.
+    var check: ContentCheck? {
+        self.file?.contentHash.flatMap { ContentCheck($0, sizeBytes: self.sizeBytes) }
+    }
 
     var stamp: FileStamp? {
         FileStamp(
-            sizeBytes: self.sizeBytes, modified: self.modified,
+            sizeBytes: self.sizeBytes, modified: self.file?.modified,
             stored: DriveFile.time(self.lastModified))
     }
 
@@ -24,6 +27,13 @@ package struct RemoteObject: Hashable, Sendable {
         self.sizeBytes = sizeBytes
         self.lastModified = lastModified
         self.etag = etag
+    }
+
+    package init(_ file: DriveFile, key: String) {
+        self.init(
+            key: key, sizeBytes: file.isFolder ? 0 : file.sizeBytes, lastModified: file.updated,
+            etag: "")
+        self.file = file
     }
 }
 

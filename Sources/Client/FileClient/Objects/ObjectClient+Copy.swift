@@ -14,17 +14,6 @@ extension ObjectClient {
         if source.isFolder, sizeBytes == 0, target.isFolder {
             return try await self.copyFolder(source, to: target)
         }
-        if source.home == .sharedDrive || target.home == .sharedDrive {
-            guard source.home != .bucket, target.home != .bucket else {
-                throw .refused(
-                    EdgeRefusal(
-                        status: Status.conflict.rawValue, code: "not-copied",
-                        message: "cannot copy between a bucket and a shared drive "
-                            + "(\(target)); download the file and upload it instead"),
-                    subject: source.description)
-            }
-            return try await self.drives.copyFile(source, to: target)
-        }
         // A copy within a bucket shares the data, so its size doesn't matter.
         guard source.bucket == target.bucket || sizeBytes <= Self.wholeCopyLimitBytes else {
             return try await self.copyInParts(source, etag: etag, to: target)
@@ -40,21 +29,11 @@ extension ObjectClient {
     private func copyFolder(
         _ source: RemotePath, to target: RemotePath
     ) async throws(FileClientError) {
-        if source.home == .bucket, target.home == .bucket {
-            var request = EdgeRequest(.put, target)
-            request.headers = [("x-amz-copy-source", Self.copySource(source))]
-            request.acceptedRefusals = [.notFound]
-            if try await self.edges.fetch(request).head.status.isSuccess { return }
-        }
-        try await self.createFolder(target)
-    }
-
-    /// Creates an empty folder. In a bucket, that is an object whose key ends in a slash.
-    package func createFolder(_ path: RemotePath) async throws(FileClientError) {
-        guard path.home == .bucket else {
-            return try await self.drives.createFolder(path.description)
-        }
-        try await self.put(bytes: [], as: path)
+        var request = EdgeRequest(.put, target)
+        request.headers = [("x-amz-copy-source", Self.copySource(source))]
+        request.acceptedRefusals = [.notFound]
+        if try await self.edges.fetch(request).head.status.isSuccess { return }
+        try await self.put(bytes: [], as: target)
     }
 
     /// Copies an object between buckets. The edge has to re-encrypt the data, so it is copied in

@@ -51,34 +51,6 @@ extension ObjectClient {
         else { throw .malformedResponse(subject: path.description) }
     }
 
-    /// Passes an object's bytes to `write` as they arrive.
-    ///
-    /// - Returns: `false` if `write` stopped the transfer by returning `false`.
-    /// - Throws: `.noSuchObject`, `.noSuchVersion` or `.isFolder` at the start; `.corrupted` at the
-    ///   end if the checksum doesn't match.
-    package func stream(
-        _ path: RemotePath, version: String? = nil, to write: ([UInt8]) async -> Bool
-    ) async throws(FileClientError) -> Bool {
-        guard let object = try await self.metadata(path, version: version) else {
-            if version != nil { throw .noSuchVersion(path) }
-            throw try await self.isFolder(path) ? .isFolder(path) : .noSuchObject(path)
-        }
-        var check = object.check
-        var isTaken = true
-        try await self.read(0..<object.sizeBytes, of: object) {
-            (bytes, _) async throws(FileClientError) -> Bool in
-            check = check.updated(with: bytes)
-            isTaken = await write(bytes)
-            return isTaken
-        }
-        guard isTaken else { return false }
-        if let mismatch = check.mismatch {
-            throw .corrupted(
-                subject: path.description, expected: mismatch.expected, received: mismatch.received)
-        }
-        return true
-    }
-
     /// The minimum response limit, so that an error body fits even if the caller's limit is
     /// smaller.
     private static let refusalLimitBytes = 65_536
@@ -161,9 +133,8 @@ extension ObjectClient {
     private static func request(
         for object: RemotePath, resuming partial: PartialDownload
     ) -> EdgeRequest {
-        var request = EdgeRequest(.get, object.overFilesAPI)
+        var request = EdgeRequest(.get, object)
         request.headers = [Self.checksumMode]
-        request.acceptsCompression = object.home != .bucket
         // Without an ETag, the two halves could come from different versions.
         if partial.offset > 0, let etag = partial.etag {
             request.headers += [("range", "bytes=\(partial.offset)-"), ("if-match", etag)]
@@ -178,7 +149,8 @@ extension ObjectClient {
         let head = response.head
         switch head.status {
         case .ok:
-            partial.restart(etag: response.etag, check: ContentCheck(announcedBy: head.headers))
+            partial.restart(
+                etag: head.headers.text("etag"), check: ContentCheck(announcedBy: head.headers))
             partial.isExecutable = ObjectMetadata.isExecutable(head.headers)
         case .partialContent:
             guard let range = head.headers.first("content-range").flatMap(ContentRange.init),

@@ -13,18 +13,12 @@ struct ObjectToRemove: Hashable, Sendable {
 extension ObjectClient {
     /// Removes an object or an empty bucket. Succeeds if the object doesn't exist.
     package func remove(_ path: RemotePath) async throws(FileClientError) {
-        guard path.home != .sharedDrive else {
-            if let file = try await self.drives.file(at: path) {
-                try await self.drives.delete(file)
-            }
-            return
-        }
         _ = try await self.edges.fetch(EdgeRequest(.delete, path))
     }
 
     /// Like `remove`, but throws `.isFolder` if the path is a folder.
     package func removeOne(_ path: RemotePath) async throws(FileClientError) {
-        if !path.isBucket || path.home == .sharedDrive, try await self.head(path) == nil,
+        if !path.isBucket, try await self.head(path) == nil,
             try await self.isFolder(path)
         {
             throw .isFolder(path)
@@ -35,7 +29,7 @@ extension ObjectClient {
     /// Removes an object, provided that it still has this ETag.
     func remove(_ path: RemotePath, etag: String) async throws(FileClientError) {
         // Deleting a folder's key only ever removes an empty folder.
-        guard path.home != .sharedDrive, !path.isFolder else { return try await self.remove(path) }
+        guard !path.isFolder else { return try await self.remove(path) }
         var request = EdgeRequest(.delete, path)
         request.headers = [("if-match", etag)]
         // Another client may have removed it already.

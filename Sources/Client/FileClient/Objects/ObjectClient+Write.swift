@@ -11,12 +11,6 @@ extension ObjectClient {
     /// error other than `.refused`, the object may have been stored.
     package func put(bytes: [UInt8], as object: RemotePath) async throws(FileClientError) {
         let hash = SHA256.hash(bytes)
-        if object.home == .sharedDrive {
-            return try await self.put(
-                toDrive: object, subject: object.description, UploadAttributes(), hash,
-                sizeBytes: UInt64(bytes.count)
-            ) { .bytes(bytes) }
-        }
         var request = EdgeRequest(.put, object)
         request.headers = ContentType.headers(for: object)
         request.payload = .hash(hash)
@@ -33,13 +27,6 @@ extension ObjectClient {
     func put(
         _ source: UploadSource, path: String, as object: RemotePath, _ details: UploadAttributes
     ) async throws(FileClientError) {
-        if object.home != .bucket {
-            let hash: [UInt8]
-            do throws(FileError) { hash = try await source.hash() } catch { throw .file(error) }
-            return try await self.put(
-                toDrive: object, subject: path, details, hash, sizeBytes: source.sizeBytes
-            ) { source.body() }
-        }
         var request = EdgeRequest(.put, object)
         request.subject = path
         request.headers = ContentType.headers(for: object) + details.headers
@@ -62,28 +49,6 @@ extension ObjectClient {
             throw .changedWhileSent(path: path)
         }
         try await Self.confirm(response, hash: source.sentHash, md5: source.sentMD5, object)
-    }
-
-    /// Uploads a file to a drive through the files API.
-    ///
-    /// - Parameter hash: The SHA-256 of the body.
-    private func put(
-        toDrive target: RemotePath, subject: String, _ details: UploadAttributes, _ hash: [UInt8],
-        sizeBytes: UInt64, body: () -> RequestBody
-    ) async throws(FileClientError) {
-        var request = EdgeRequest(
-            .put, target.overFilesAPI, query: details.query.map { ($0.name, $0.value) })
-        request.subject = subject
-        request.headers = ContentType.headers(for: target)
-        request.compressesBody = true
-        let response = try await self.edges.fetch(request, bodyBytes: sizeBytes, body: body)
-        guard (1...BlockHashes.blockBytes).contains(sizeBytes),
-            let stored = JSONValue(response.body)?["content_hash"]?.text
-        else { return }
-        let sent = Hex.encode(SHA256.hash(hash))
-        guard sent == stored else {
-            throw .uploadChecksumMismatch(subject: target.description, sent: sent, stored: stored)
-        }
     }
 
     /// Compares the stored object's checksum with the file's: the SHA-256 if the edge returns one,

@@ -3,7 +3,7 @@ import HTTPSyntax
 import Primitives
 
 /// An S3 client for buckets and objects. File transfers use S3 only through this type and
-/// `MultipartUpload`.
+/// `MultipartUpload`. `metadata` and `read` are plain HTTP, and also work on a drive's files.
 ///
 /// Requests throw `FileClientError.refused` if an edge rejects them, and `.retriesExhausted` if
 /// every attempt fails.
@@ -13,7 +13,7 @@ package struct ObjectClient: Sendable {
     /// The header that requests checksums in addition to the ETag.
     static let checksumMode = (name: "x-amz-checksum-mode", value: "ENABLED")
 
-    /// The client for paths that are not reachable over S3.
+    /// The client for the files API.
     var drives: DriveClient { DriveClient(edges: self.edges) }
 
     static func query(of version: String?) -> [(String, String)] {
@@ -31,11 +31,6 @@ package struct ObjectClient: Sendable {
             ListedBucket(
                 name: $0.first("Name")?.text ?? "", created: $0.first("CreationDate")?.text ?? "")
         }
-    }
-
-    /// Creates the path's bucket if it doesn't exist. Does nothing for a drive.
-    package func ensureBucket(of path: RemotePath) async throws(FileClientError) {
-        if path.home == .bucket { try await self.ensureBucket(path.bucket) }
     }
 
     /// Creates the bucket if it doesn't exist, and returns whether it did. A lack of access is not
@@ -62,16 +57,9 @@ package struct ObjectClient: Sendable {
     /// - Parameters:
     ///   - delimiter: Keys that contain it after the prefix are grouped into common prefixes.
     ///   - token: The previous page's `next`, or `nil` for the first page.
-    ///   - needsHashes: Whether to include the content hashes of files in drives. The keys may then
-    ///     be unsorted.
     package func list(
-        _ path: RemotePath, delimiter: String? = nil, after token: String? = nil,
-        needsHashes: Bool = false
+        _ path: RemotePath, delimiter: String? = nil, after token: String? = nil
     ) async throws(FileClientError) -> ListingPage {
-        guard path.home == .bucket || (path.home == .ownDrive && !needsHashes) else {
-            let listing = DriveListing(self.drives, path, foldersAtOnce: needsHashes ? 8 : 1)
-            return try await listing.page(isDeep: delimiter == nil, after: token)
-        }
         var query = [
             ("list-type", "2"), ("encoding-type", "url"),
             ("max-keys", "\(TransferLimits.pageKeys)"), ("prefix", path.key),
@@ -89,18 +77,14 @@ package struct ObjectClient: Sendable {
 
     /// Returns whether the path is a folder, which in a bucket means a prefix with objects.
     package func isFolder(_ path: RemotePath) async throws(FileClientError) -> Bool {
-        guard path.home != .sharedDrive else {
-            return try await self.drives.file(at: path)?.isFolder ?? false
-        }
-        return try await !self.list(path.with(key: path.folderPrefix)).objects.isEmpty
+        try await !self.list(path.with(key: path.folderPrefix)).objects.isEmpty
     }
 
     /// Returns the object with exactly this key, or `nil` if it is missing or access is denied. A
     /// HEAD response has no error body, so the next request reports the reason.
     func head(_ path: RemotePath) async throws(FileClientError) -> RemoteObject? {
         var request = EdgeRequest(.head, path)
-        // The files API responds with 409 for a folder.
-        request.acceptedRefusals = [.notFound, .forbidden, .conflict]
+        request.acceptedRefusals = [.notFound, .forbidden]
         let head = try await self.edges.fetch(request).head
         guard head.status.isSuccess else { return nil }
         guard let size = head.contentLength else {
@@ -119,52 +103,14 @@ package struct ObjectClient: Sendable {
     ) async throws(FileClientError) -> ObjectMetadata? {
         var request = EdgeRequest(.head, path, query: Self.query(of: version))
         request.headers = [Self.checksumMode]
+        // The files API responds with 409 for a folder.
         request.acceptedRefusals = [.notFound, .conflict]
         let head = try await self.edges.fetch(request).head
         guard head.status.isSuccess else { return nil }
-        guard var metadata = ObjectMetadata(path, version: version, head) else {
+        guard let metadata = ObjectMetadata(path, version: version, head) else {
             throw .malformedResponse(subject: path.description)
-        }
-        // A file that was uploaded in chunks has no overall SHA-256, but has a content hash.
-        if metadata.check.isNone, path.home != .bucket, version == nil,
-            let file = try await self.drives.file(at: path), file.sizeBytes == metadata.sizeBytes,
-            let hash = file.contentHash, let check = ContentCheck(hash, sizeBytes: file.sizeBytes)
-        {
-            metadata.check = check
         }
         return metadata
     }
 
-    /// Totals the objects in each folder below `path`, down to `depth` levels. Passes each folder
-    /// to `show` as soon as it is complete, and the grand total last. Stops if `show` returns
-    /// `false`.
-    ///
-    /// - Throws: `.noSuchObject` if nothing matches and `path` is not a bucket.
-    package func usage(
-        of path: RemotePath, depth: Int, show: (Usage) -> Bool
-    ) async throws(FileClientError) {
-        let folder = path.with(key: path.folderPrefix)
-        var count = UsageCount(
-            path.key.isEmpty ? path.bucket : folder.key, prefix: folder.key, depth: depth)
-        var token: String?
-        var foundAny = false
-        repeat {
-            let page = try await self.list(folder, after: token)
-            token = page.next
-            foundAny = foundAny || !page.objects.isEmpty
-            for object in page.objects {
-                for usage in count.add(key: object.key, sizeBytes: object.sizeBytes) {
-                    guard show(usage) else { return }
-                }
-            }
-        } while token != nil
-        if !foundAny, !path.isBucket {
-            guard let object = try await self.head(path) else { throw .noSuchObject(path) }
-            _ = show(Usage(name: object.key, objects: 1, sizeBytes: object.sizeBytes))
-            return
-        }
-        for usage in count.finish() {
-            guard show(usage) else { return }
-        }
-    }
 }

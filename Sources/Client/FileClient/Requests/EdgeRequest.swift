@@ -28,7 +28,7 @@ struct EdgeRequest: Sendable {
     /// Creates a request for a path's content, over S3 or the files API depending on its `home`.
     init(_ method: HTTPSyntax.Method, _ path: RemotePath, query: [(String, String)] = []) {
         self.init(
-            method, prefix: path.home == .sharedDrive ? "/v1/content/" : "/", path, query: query)
+            method, prefix: path.home == .bucket ? "/" : "/v1/content/", path, query: query)
     }
 
     /// Creates a request for a path below `prefix`: `/` for S3, or `/f/` for signed links.

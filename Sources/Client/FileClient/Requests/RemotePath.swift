@@ -80,12 +80,10 @@ package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
         self.with(key: String(self.key.withoutTrailingSlash))
     }
 
-    /// The path of a drive's file as the files API serves it, which unlike S3 can compress it. A
-    /// path in a bucket is unchanged.
-    var overFilesAPI: RemotePath {
-        var path = self
-        if self.home == .ownDrive { path.home = .sharedDrive }
-        return path
+    /// The path as S3 serves it, or `nil` in a shared drive. It is for what the files API can't do:
+    /// copies from and to buckets, and multipart uploads of unknown size.
+    var overS3: RemotePath? {
+        self.home == .sharedDrive ? nil : RemotePath(bucket: self.bucket, key: self.key)
     }
 
     package var description: String {

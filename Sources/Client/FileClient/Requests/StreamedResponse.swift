@@ -33,14 +33,6 @@ final class StreamedResponse {
 
     var head: ResponseHead { self.response.head }
 
-    /// The ETag of the uncompressed content, which is what ranges address.
-    var etag: String? {
-        guard let etag = self.head.headers.text("etag") else { return nil }
-        let suffix = ContentCoding.zstd.etagSuffix + "\""
-        guard self.decoder != nil, etag.hasByteSuffix(suffix) else { return etag }
-        return "\(etag.dropLast(suffix.count))\""
-    }
-
     /// Reads up to `limit` bytes of the body. The result is empty at its end.
     func read(upTo limit: Int) async throws(HTTPClientError) -> [UInt8] {
         guard let decoder else { return try await self.receive(upTo: limit) }

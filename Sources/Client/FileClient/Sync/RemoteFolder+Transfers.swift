@@ -77,6 +77,17 @@ extension RemoteFolder {
         }
     }
 
+    /// A version of a file of at most `maxSmallFileBytes`.
+    package typealias SmallFile = (number: UInt64, version: String, sizeBytes: UInt64)
+
+    /// Downloads small files. See `BatchDownload.fetch`.
+    package func fetch(
+        _ files: [SmallFile]
+    ) async throws(FileClientError) -> [Result<[UInt8], EdgeRefusal>] {
+        try await BatchDownload(client: self.client, subject: self.id(self.number))
+            .fetch(files.map { (self.file($0.number, $0.version), $0.sizeBytes) })
+    }
+
     /// Gives `partial` the verified content and the size of a version, without syncing it.
     ///
     /// - Parameters:

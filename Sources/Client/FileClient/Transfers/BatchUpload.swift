@@ -1,32 +1,14 @@
-import Cryptography
 import Formats
 import IORuntime
 import Primitives
 
 /// Uploads many small files to a drive, up to a thousand per request.
-package struct BatchUpload: Sendable {
+struct BatchUpload: Sendable {
     /// The drive, or a folder by ID.
     let drive: RemotePath
     let client: FileClient
     /// See `TransferOptions.keepsTimes`.
     let keepsTimes: Bool
-
-    /// Divides small files into batches. `pace` is consulted whenever the next one is needed.
-    package static func batches(of uploads: [PlannedUpload], pace: @escaping () -> Pace)
-        -> some Sequence<[PlannedUpload]>
-    {
-        sequence(state: uploads[...]) { rest in
-            // The last file may exceed the pace, but not the limit of a request.
-            var freeBytes = min(
-                pace().requestBytes, BatchRequest.maxContentBytes - RemoteFolder.maxSmallFileBytes)
-            var batch: [PlannedUpload] = []
-            while freeBytes > 0, batch.count < BatchRequest.maxChanges, let next = rest.popFirst() {
-                batch.append(next)
-                freeBytes -= Int(next.sizeBytes)
-            }
-            return batch.isEmpty ? nil : batch
-        }
-    }
 
     /// Sends one batch, and returns the files that were not confirmed as stored. Uploading them
     /// individually reveals why.
@@ -82,8 +64,7 @@ package struct BatchUpload: Sendable {
                     .init("modified_at", modified ?? .null),
                     .init("executable", .bool(attributes.isExecutable)),
                 ])
-            // A small file has one block, and an empty file has none.
-            return Hex.encode(SHA256.hash(content.isEmpty ? [] : SHA256.hash(content)))
+            return Hex.encode(BlockHashes(bytes: content).contentHash)
         } catch { return nil }
     }
 }

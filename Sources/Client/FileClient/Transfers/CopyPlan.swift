@@ -11,6 +11,14 @@ import Primitives
             && self.destination.folderPrefix.utf8.starts(with: self.source.folderPrefix.utf8)
     }
 
+    /// The plan with both paths over S3, if it is between a bucket and the user's own drive.
+    var throughOneAPI: CopyPlan {
+        guard self.source.home != self.destination.home, let source = self.source.overS3,
+            let destination = self.destination.overS3
+        else { return self }
+        return CopyPlan(from: source, to: destination)
+    }
+
     /// Returns the destination of a key, or `nil` if the key is not part of the source.
     ///
     /// The source object keeps its last component if the destination is a bucket or ends in `/`,

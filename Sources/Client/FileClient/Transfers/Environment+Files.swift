@@ -1,4 +1,5 @@
 import IORuntime
+import Primitives
 
 extension Environment {
     /// Runs blocking file operations on the disk threads.
@@ -18,6 +19,13 @@ extension Environment {
     func status(of path: String) async throws(FileClientError) -> FileStatus? {
         let files = self.files
         return try await self.onDisk { () throws(FileError) in try files.status(path) }
+    }
+
+    /// Gives a local file a modification time, unless that is `nil`.
+    func setModified(_ path: String, to time: Timestamp?) async throws(FileClientError) {
+        guard let time, try await self.status(of: path)?.modified != time else { return }
+        let files = self.files
+        try await self.onDisk { () throws(FileError) in try files.setModified(path, to: time) }
     }
 
     /// Throws `.changedWhileSent` if the file's size or modification time differs from `before`.

@@ -1,3 +1,4 @@
+import HTTPSyntax
 import Primitives
 
 extension FileClient {
@@ -10,9 +11,12 @@ extension FileClient {
         _ plan: CopyPlan, removing: Bool, filter: PathFilter = .all, progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void
     ) async throws(FileClientError) {
-        try await self.objects.ensureBucket(of: plan.destination)
+        let plan = plan.throughOneAPI
+        var transfer = Transfer(progress: progress, report: report)
+        transfer.options.filter = filter
+        try await self.store(of: plan.destination).prepare(plan.destination)
         try await self.forEachObject(
-            at: plan.source, filter, progress, report: report,
+            at: plan.source, transfer,
             folderError: plan.isIntoItself
                 ? .copyIntoItself(plan.source, into: plan.destination) : nil
         ) { object async throws(FileClientError) in
@@ -31,8 +35,16 @@ extension FileClient {
         guard let target = plan.place(of: object.key) else { throw .noSuchObject(source) }
         guard target.key.utf8.count <= RemotePath.keyLimitBytes else { throw .keyTooLong(target) }
         guard target != source else { throw .copyOntoItself(source) }
-        try await self.objects.copy(
-            source, etag: object.etag, sizeBytes: object.sizeBytes, to: target)
-        if removing { try await self.objects.remove(source, etag: object.etag) }
+        guard (source.home == .bucket) == (target.home == .bucket) else {
+            throw .refused(
+                EdgeRefusal(
+                    status: Status.conflict.rawValue, code: "not-copied",
+                    message: "cannot copy between a bucket and a shared drive "
+                        + "(\(target)); download the file and upload it instead"),
+                subject: source.description)
+        }
+        let store = self.store(of: source)
+        try await store.copy(object, at: source, to: target)
+        if removing { try await store.remove(object, at: source) }
     }
 }

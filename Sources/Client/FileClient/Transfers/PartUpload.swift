@@ -55,7 +55,9 @@ final class PartUpload: Sendable {
     func run() async throws(FileClientError) {
         let opened = try await self.open()
         do throws(FileClientError) {
-            try await self.sendParts(of: opened)
+            _ = try await self.client.inSlots(Array(0..<opened.plan.partCount)) {
+                (index) async throws(FileClientError) in try await self.send(index, of: opened)
+            }
             try await self.complete(opened.upload)
         } catch {
             let isOver = self.recordFile == nil || error.endsUpload
@@ -100,20 +102,6 @@ final class PartUpload: Sendable {
             throw .file(error)
         }
         return Opened(upload: upload, plan: plan, there: [:])
-    }
-
-    private func sendParts(of opened: Opened) async throws(FileClientError) {
-        let stop = TransferStop()
-        await self.client.inParallel(Array(0..<opened.plan.partCount), until: stop) { index in
-            do throws(FileClientError) {
-                try await self.client.slots.holding { () async throws(FileClientError) in
-                    try await self.send(index, of: opened)
-                }
-            } catch {
-                stop.end(with: error)
-            }
-        }
-        if let failure = stop.error { throw failure }
     }
 
     /// Uploads one part, unless an identical one is already there.

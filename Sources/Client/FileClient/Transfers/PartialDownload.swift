@@ -76,7 +76,7 @@ final class PartialDownload {
 
     /// Writes and finalizes a small file in one trip to the disk threads instead of four. Returns
     /// `false`, and writes nothing, after a checksum mismatch.
-    func finish(whole bytes: [UInt8]) async throws(FileClientError) -> Bool {
+    func finish(whole bytes: [UInt8], sync: Bool) async throws(FileClientError) -> Bool {
         let (finalizer, check, directory) = (self.finalizer, self.check, self.directory)
         let folders = Self.folders(of: self.name)
         self.files.add(self.temporary)
@@ -85,7 +85,7 @@ final class PartialDownload {
             () throws(FileClientError) -> Bool in
             guard check.updated(with: bytes).mismatch == nil else { return false }
             try Self.createFolders(folders, in: directory, finalizer.files)
-            try finalizer.write(bytes)
+            try finalizer.write(bytes, sync: sync)
             return true
         }
         if isWritten { self.progress.moved(bytes.count) }
@@ -99,21 +99,21 @@ final class PartialDownload {
     }
 
     /// The blocking calls that turn the temporary file into the final one.
-    private struct Finalizer: Sendable {
+    struct Finalizer: Sendable {
         let files: any FileSystem
         let temporary: String
         let path: String
         let isExecutable: Bool
         let modified: Timestamp?
 
-        func write(_ bytes: [UInt8]) throws(FileClientError) {
+        func write(_ bytes: [UInt8], sync: Bool) throws(FileClientError) {
             let file = try PartialDownload.calling { () throws(FileError) in
                 try self.files.open(self.temporary, .create)
             }
             defer { file.close() }
             do throws(FileClientError) {
                 try PartialDownload.calling { () throws(FileError) in try file.write(bytes, at: 0) }
-                try self.finish(file, sizeBytes: UInt64(bytes.count), sync: false)
+                try self.finish(file, sizeBytes: UInt64(bytes.count), sync: sync)
             } catch {
                 self.removeTemporary()
                 throw error
@@ -221,10 +221,6 @@ final class PartialFiles: Sendable {
 
     /// Returns the name of a temporary file, which is created next to its target.
     static func name(digits: some StringProtocol) -> String { ".holdfast-\(digits).part" }
-
-    static func isName(_ name: String) -> Bool {
-        name.hasBytePrefix(".holdfast-") && name.hasByteSuffix(".part")
-    }
 
     var paths: [String] { self.state.withLock { $0 } }
 

@@ -45,17 +45,12 @@ struct ResumableFile: Sendable {
 
     /// Renames the file into place. With `sync`, it survives a power failure once this returns.
     func finish(sizeBytes: UInt64, isExecutable: Bool, sync: Bool) async throws(FileClientError) {
-        let files = self.environment.files
-        let isBlocked = try await self.environment.onDisk { () throws(FileError) -> Bool in
-            if try files.kind(self.target) == .directory { return true }
-            try self.file.truncate(to: sizeBytes)
-            if isExecutable { try files.makeExecutable(self.temporary) }
-            if sync { try self.file.sync() }
-            try files.rename(self.temporary, to: self.target)
-            if sync { try files.syncDirectory(PartialDownload.parent(of: self.target)) }
-            return false
+        let finalizer = PartialDownload.Finalizer(
+            files: self.environment.files, temporary: self.temporary, path: self.target,
+            isExecutable: isExecutable, modified: nil)
+        try await self.environment.blocking(.disk) { () throws(FileClientError) in
+            try finalizer.finish(self.file, sizeBytes: sizeBytes, sync: sync)
         }
-        if isBlocked { throw .blockedByEntry(path: self.target, .directory) }
     }
 
     func remove() async throws(FileClientError) {

@@ -19,14 +19,13 @@ extension FileClient {
         progress.found(files: 1, bytes: UInt64(first.count))
         if first.count < Int(partBytes) {
             progress.foundAll()
-            try await self.objects.put(bytes: first, as: object)
+            try await self.store(of: object).put(bytes: first, as: object)
             progress.moved(first.count)
-        } else if object.home == .sharedDrive {
+        } else if let object = object.overS3 {
+            try await StreamUpload(self, object, progress).run(first, Int(partBytes), read)
+        } else {
             // The files API needs the size in advance.
             throw .streamTooLong(object, limitBytes: partBytes)
-        } else {
-            let upload = StreamUpload(self, object, progress)
-            try await upload.run(first, Int(partBytes), read)
         }
         progress.finished()
     }

@@ -21,7 +21,7 @@ package struct UploadPlan: Sendable {
         case unusableName(path: String)
     }
 
-    private let destination: RemotePath
+    let destination: RemotePath
     /// Whether the only source is a single file, so that the destination can be its key.
     private let isSingleFile: Bool
     private var pathsByKeyBytes: [[UInt8]: String] = [:]

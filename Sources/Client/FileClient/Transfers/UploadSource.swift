@@ -16,7 +16,7 @@ final class UploadSource {
     private var digest: SHA256Digest?
 
     /// The read error that ended the last attempt, if any.
-    private(set) var error: FileError?
+    private var error: FileError?
     /// The SHA-256 of the content, or `nil` for a large file until `hash` is called.
     private var knownHash: [UInt8]?
 
@@ -37,9 +37,9 @@ final class UploadSource {
     /// Opens the file, and reads it if it is small.
     init(
         _ path: String, _ environment: any Environment, _ progress: TransferProgress
-    ) async throws(FileError) {
+    ) async throws(FileClientError) {
         let files = environment.files
-        let opened = try await environment.blocking(.disk) { () throws(FileError) -> Opened in
+        let opened = try await environment.onDisk { () throws(FileError) -> Opened in
             let file = try files.open(path, .read)
             let size = try file.sizeBytes()
             guard let status = try files.status(path) else { throw .notFound(path: path) }
@@ -69,23 +69,8 @@ final class UploadSource {
         case .whole(let bytes): return SHA256.hash(bytes)
         case .file(let open): file = open
         }
-        var digest = SHA256Digest()
-        var position: UInt64 = 0
-        while position < self.sizeBytes {
-            let (offset, before) = (position, digest)
-            let (count, after) = try await self.environment.blocking(.disk) {
-                () throws(FileError) -> (Int, SHA256Digest) in
-                let piece = try file.read(TransferLimits.pieceBytes, at: offset)
-                var digest = before
-                digest.update(piece)
-                return (piece.count, digest)
-            }
-            // The file has shrunk since it was opened. Sending it will report that.
-            guard count > 0 else { break }
-            position += UInt64(count)
-            digest = after
-        }
-        let hash = digest.finish()
+        let hash = try await FileSlice(file, 0..<self.sizeBytes, self.environment, self.progress)
+            .hash()
         self.knownHash = hash
         return hash
     }
@@ -112,10 +97,14 @@ final class UploadSource {
         if case .whole(let whole) = self.content { MD5.hash(whole) } else { nil }
     }
 
-    /// Subtracts the file's bytes from the progress after a failed upload.
-    func abandon() {
-        self.progress.rolledBack(self.offset)
-        self.offset = 0
+    /// Runs the request that sends the file. If it fails, its bytes no longer count as progress.
+    func send(in slots: TransferSlots, _ request: () async throws(FileClientError) -> Void)
+        async throws(FileClientError)
+    {
+        do throws(FileClientError) { try await slots.holding(request) } catch {
+            self.progress.rolledBack(self.offset)
+            throw self.error.map { .file($0) } ?? error
+        }
     }
 
     private func next() async throws(FileError) -> ArraySlice<UInt8>? {

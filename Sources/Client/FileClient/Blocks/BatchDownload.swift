@@ -1,9 +1,13 @@
 import Formats
 import Synchronization
 
-extension RemoteFolder {
-    /// A version of a file of at most `maxSmallFileBytes`.
-    package typealias SmallFile = (number: UInt64, version: String, sizeBytes: UInt64)
+/// Downloads many small files of one drive into memory.
+struct BatchDownload: Sendable {
+    typealias SmallFile = (remote: DriveVersion, sizeBytes: UInt64)
+
+    let client: FileClient
+    /// What error messages should name.
+    let subject: String
 
     /// Smaller files arrive sooner in a batch from an edge than one by one from a cache node, which
     /// asks an edge about each.
@@ -16,7 +20,7 @@ extension RemoteFolder {
     ///
     /// - Returns: Each file's content, which the caller should verify, or its refusal: 404 if the
     ///   version no longer exists or the file is in the trash.
-    package func fetch(
+    func fetch(
         _ files: [SmallFile]
     ) async throws(FileClientError) -> [Result<[UInt8], EdgeRefusal>] {
         let cached = await self.fetchFromCacheNode(files)
@@ -32,7 +36,7 @@ extension RemoteFolder {
         let wanted = files.indices.filter { files[$0].sizeBytes >= Self.minCachedBytes }
             .prefix(BatchRequest.maxChanges)
         let urls = await DownloadURL.forCacheNode(
-            wanted.map { self.file(files[$0].number, files[$0].version) })
+            wanted.map { files[$0].remote })
         let contents = Mutex<[Int: [UInt8]]>([:])
         await self.client.inParallel(
             zip(wanted, urls), perSlot: Self.cacheRequestsPerSlot, until: TransferStop()
@@ -60,8 +64,10 @@ extension RemoteFolder {
         while results.count < files.count {
             let wanted = files[results.count...].prefix(BatchRequest.maxChanges)
             let response = try await FetchResponse(
-                wanted.map { ["id": .text(self.id($0.number)), "version_id": .text($0.version)] },
-                life: self.life, about: self.id(self.number), through: self.client.edges,
+                wanted.map {
+                    ["id": .text($0.remote.file), "version_id": .text($0.remote.version)]
+                },
+                life: wanted.first?.remote.life, about: self.subject, through: self.client.edges,
                 &attempts)
             for _ in wanted {
                 guard let result = try await response.smallFile() else { break }

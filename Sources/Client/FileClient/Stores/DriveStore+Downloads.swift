@@ -1,0 +1,186 @@
+import IORuntime
+import Primitives
+import Synchronization
+
+extension DriveStore {
+    /// The size up to which a file isn't worth the extra requests of a `BlockDownload`.
+    private var maxFetchedBytes: Int {
+        self.client.edges.cache.isUsable
+            ? RemoteFolder.maxSmallFileBytes : TransferLimits.pieceBytes
+    }
+
+    func downloadInBatches(_ files: [WantedFile], _ transfer: Transfer) async -> [WantedFile] {
+        let changed = await self.changed(among: files, transfer)
+        return await self.inBatches(
+            changed, maxBytes: self.maxFetchedBytes, .download, transfer, size: \.object.sizeBytes
+        ) { (batch) async throws(FileClientError) in
+            var left: [WantedFile] = []
+            for (file, content) in zip(batch, try await self.fetch(batch))
+            where transfer.stop.error == nil {
+                await transfer.attempt(sizeBytes: file.object.sizeBytes) {
+                    () async throws(FileClientError) in
+                    if try await !self.write(content, as: file, transfer) { left.append(file) }
+                }
+            }
+            return left
+        }
+    }
+
+    func download(_ file: WantedFile, _ transfer: Transfer) async throws(FileClientError) {
+        if try await self.skipIfUnchanged(file, transfer) { return }
+        if file.object.sizeBytes <= self.maxFetchedBytes {
+            let content = try await self.client.slots.holding { () async throws(FileClientError) in
+                try await self.fetch([file])[0]
+            }
+            if try await self.write(content, as: file, transfer) { return }
+        }
+        try await self.downloadBlocks(of: file, transfer)
+    }
+
+    // MARK: - Unchanged files
+
+    /// Leaves out the files that are unchanged. `download` compares the content of large ones.
+    private func changed(among files: [WantedFile], _ transfer: Transfer) async -> [WantedFile] {
+        guard transfer.options.skipsUnchanged else { return files }
+        let changed = Mutex<[WantedFile]>([])
+        let unknown = await self.withOtherStamps(among: files, transfer)
+        await self.client.inParallel(unknown, until: transfer.stop) { file in
+            await transfer.attempt(sizeBytes: file.object.sizeBytes) {
+                () async throws(FileClientError) in
+                let isSmall = file.object.sizeBytes <= self.maxFetchedBytes
+                if isSmall, try await self.skipIfUnchanged(file, transfer) { return }
+                changed.withLock { $0.append(file) }
+            }
+        }
+        return changed.withLock { $0 }
+    }
+
+    /// If times are trusted, counts the files with the listed size and time as unchanged, in one
+    /// trip to the disk threads. Returns the others.
+    private func withOtherStamps(
+        among files: [WantedFile], _ transfer: Transfer
+    ) async -> [WantedFile] {
+        guard transfer.options.trustsTimes else { return files }
+        let local = self.client.environment.files
+        return await self.client.environment.blocking(.disk) {
+            files.filter { file in
+                do throws(FileError) {
+                    guard try file.object.stamp?.matches(local.status(file.path)) == true else {
+                        return true
+                    }
+                } catch {
+                    // The download itself reports the problem with the file.
+                    return true
+                }
+                transfer.progress.foundUnchanged(bytes: file.object.sizeBytes)
+                return false
+            }
+        }
+    }
+
+    /// Returns whether a file needs no download, and then counts it.
+    private func skipIfUnchanged(
+        _ file: WantedFile, _ transfer: Transfer
+    ) async throws(FileClientError) -> Bool {
+        guard transfer.options.skipsUnchanged else { return false }
+        if await self.withOtherStamps(among: [file], transfer).isEmpty { return true }
+        let (environment, size) = (self.client.environment, file.object.sizeBytes)
+        var check = file.object.check
+        if check == nil { check = try await self.objects.metadata(file.remote)?.check }
+        guard let check, try await check.isContent(ofFile: file.path, sizeBytes: size, environment)
+        else { return false }
+        if transfer.options.keepsTimes {
+            try await environment.setModified(file.path, to: file.object.file?.modified)
+        }
+        transfer.progress.foundUnchanged(bytes: size)
+        return true
+    }
+
+    // MARK: - Content
+
+    /// Returns the content of small files, or `nil` for those that were refused or have no hash to
+    /// verify them with. `downloadBlocks` gets those, or reveals why it can't.
+    private func fetch(_ files: [WantedFile]) async throws(FileClientError) -> [[UInt8]?] {
+        let wanted = files.map { file -> BatchDownload.SmallFile? in
+            guard let item = file.object.file, item.contentHash != nil else { return nil }
+            return DriveVersion(item, self.client).map { ($0, item.sizeBytes) }
+        }
+        let download = BatchDownload(client: self.client, subject: files[0].remote.description)
+        var results = try await download.fetch(wanted.compactMap { $0 })[...]
+        return wanted.map { file in
+            guard file != nil, case .success(let content) = results.removeFirst() else {
+                return nil
+            }
+            return content
+        }
+    }
+
+    /// Writes a fetched file. Returns `false` if its content is missing or fails its hash.
+    private func write(
+        _ content: [UInt8]?, as file: WantedFile, _ transfer: Transfer
+    ) async throws(FileClientError) -> Bool {
+        guard let content, let item = file.object.file, let check = file.object.check else {
+            return false
+        }
+        let partial = PartialDownload(
+            file.name, in: file.directory, self.client.environment, transfer.progress,
+            self.client.partialFiles)
+        partial.restart(etag: nil, check: check)
+        partial.isExecutable = item.isExecutable
+        if transfer.options.keepsTimes { partial.modified = item.modified }
+        guard try await partial.finish(whole: content, sync: transfer.options.syncs) else {
+            return false
+        }
+        try await self.finish(file, check, sizeBytes: item.sizeBytes, transfer)
+        return true
+    }
+
+    /// Downloads a file's current version, with the local file that it replaces as the base.
+    private func downloadBlocks(
+        of wanted: WantedFile, _ transfer: Transfer
+    ) async throws(FileClientError) {
+        let (file, remote) = try await self.current(wanted.remote)
+        let partial = try await ResumableFile(
+            wanted.name, in: wanted.directory, self.client.environment)
+        defer { partial.file.close() }
+        let files = self.client.environment.files
+        let base = await self.client.environment.blocking(.disk) { () -> (any File)? in
+            do throws(FileError) {
+                guard try files.kind(partial.target) == .file else { return nil }
+                return try files.open(partial.target, .read)
+            } catch {
+                // An unreadable file can still be replaced.
+                return nil
+            }
+        }
+        defer { base?.close() }
+        let download = BlockDownload(
+            remote: remote, partial: partial.file, base: base, tally: PartTally(transfer.progress))
+        let hashes: BlockHashes
+        do throws(FileClientError) { hashes = try await download.run() } catch {
+            if !error.isFatal { try await partial.remove() }
+            throw error
+        }
+        try await partial.finish(
+            sizeBytes: hashes.sizeBytes, isExecutable: file.isExecutable,
+            sync: transfer.options.syncs)
+        if transfer.options.keepsTimes {
+            try await self.client.environment.setModified(wanted.path, to: file.modified)
+        }
+        let check = ContentCheck(contentHash: hashes.contentHash, blockCount: hashes.blocks.count)
+        try await self.finish(wanted, check, sizeBytes: hashes.sizeBytes, transfer)
+    }
+
+    /// Reads a downloaded file back if the transfer verifies, and counts it.
+    private func finish(
+        _ file: WantedFile, _ check: ContentCheck, sizeBytes: UInt64, _ transfer: Transfer
+    ) async throws(FileClientError) {
+        let environment = self.client.environment
+        if transfer.options.verifies,
+            try await !check.isContent(ofFile: file.path, sizeBytes: sizeBytes, environment)
+        {
+            throw .verificationFailed(path: file.path, file.remote)
+        }
+        transfer.progress.finished()
+    }
+}

@@ -1,0 +1,162 @@
+import Formats
+import HTTPSyntax
+import Synchronization
+
+/// Drives, over the files API. As in sync, small files are transferred in batches, and large ones
+/// in blocks, of which only the changed ones are sent.
+struct DriveStore: RemoteStore {
+    let client: FileClient
+
+    var drives: DriveClient { self.objects.drives }
+
+    func list(
+        _ path: RemotePath, isDeep: Bool, take: (ListingPage) async throws(FileClientError) -> Bool
+    ) async throws(FileClientError) {
+        guard let folder = try await self.drives.file(at: path), folder.isFolder else {
+            _ = try await take(ListingPage())
+            return
+        }
+        // The folders that contain the last entry, outermost first.
+        var open = [(id: folder.id, key: path.key)]
+        var cursor: String?
+        repeat {
+            let (entries, next) = try await self.drives.entries(
+                ofFolder: folder.id, isDeep: isDeep, after: cursor, about: path.description)
+            var page = ListingPage()
+            page.next = next
+            if isDeep, entries.isEmpty, cursor == nil, !path.isBucket {
+                page.objects = [RemoteObject(folder, key: path.key)]
+            }
+            for (file, parent) in entries {
+                guard let depth = open.lastIndex(where: { $0.id == parent }) else {
+                    throw .malformedResponse(subject: path.description)
+                }
+                open.removeSubrange((depth + 1)...)
+                let key = open[depth].key + file.name + (file.isFolder ? "/" : "")
+                if file.isFolder { open.append((file.id, key)) }
+                if file.isFolder, !isDeep {
+                    page.commonPrefixes.append(key)
+                } else if !file.isFolder || file.isEmptyFolder {
+                    page.objects.append(RemoteObject(file, key: key))
+                }
+            }
+            cursor = try await take(page) ? next : nil
+        } while cursor != nil
+    }
+
+    func object(at path: RemotePath) async throws(FileClientError) -> RemoteObject? {
+        guard let file = try await self.drives.file(at: path), !file.isFolder else { return nil }
+        return RemoteObject(file, key: path.key)
+    }
+
+    func metadata(
+        _ path: RemotePath, version _: String?
+    ) async throws(FileClientError) -> ObjectMetadata? {
+        guard var metadata = try await self.objects.metadata(path) else { return nil }
+        // A file that was uploaded in chunks has no overall SHA-256, but has a content hash.
+        if metadata.check.isNone, let object = try await self.object(at: path),
+            object.sizeBytes == metadata.sizeBytes
+        {
+            metadata.check = object.check ?? .none
+        }
+        return metadata
+    }
+
+    func isFolder(_ path: RemotePath) async throws(FileClientError) -> Bool {
+        try await self.drives.file(at: path)?.isFolder ?? false
+    }
+
+    func prepare(_: RemotePath) {}
+
+    func createFolder(_ path: RemotePath) async throws(FileClientError) {
+        try await self.drives.createFolder(path.description)
+    }
+
+    func copy(
+        _: RemoteObject, at source: RemotePath, to target: RemotePath
+    ) async throws(FileClientError) {
+        guard !source.isFolder else { return try await self.createFolder(target) }
+        try await self.drives.copy(self.current(source).file, to: target.description)
+    }
+
+    func remove(_ object: RemoteObject, at path: RemotePath) async throws(FileClientError) {
+        guard let file = object.file, let version = file.version else {
+            // A folder that has gained contents stays.
+            guard let folder = try await self.drives.file(at: path), folder.isEmptyFolder else {
+                return
+            }
+            return try await self.drives.delete(folder)
+        }
+        var request = BatchRequest()
+        request.add("delete", [.init("id", .text(file.id)), .init("if_version", .text(version))])
+        let results = try await request.send(about: path.description, through: self.client.edges)
+        // Another client may have removed it already.
+        guard case .failure(let refusal) = results[0], !refusal.isMissingFile else { return }
+        throw refusal.status == Status.preconditionFailed.rawValue
+            ? .changedWhileRead(path) : .refused(refusal, subject: path.description)
+    }
+
+    func signedTarget(of path: RemotePath) async throws(FileClientError) -> String {
+        switch try await DownloadURL.sign([self.current(path).version], retries: true)[0] {
+        case .success(let url): return url.target
+        case .failure(let refusal): throw .refused(refusal, subject: path.description)
+        }
+    }
+
+    /// Looks up a file, which may have changed since it was listed.
+    func current(
+        _ path: RemotePath
+    ) async throws(FileClientError) -> (file: DriveFile, version: DriveVersion) {
+        guard let file = try await self.drives.file(at: path),
+            let version = DriveVersion(file, self.client)
+        else { throw .noSuchObject(path) }
+        return (file, version)
+    }
+
+    /// Passes the files of at most `maxBytes` to `send`, in concurrent batches.
+    ///
+    /// - Parameter send: Returns the files that it didn't transfer. An error stops the transfer.
+    /// - Returns: Those files and the larger ones.
+    func inBatches<Item: Sendable>(
+        _ files: [Item], maxBytes: Int, _ direction: LineEstimator.Direction, _ transfer: Transfer,
+        size: @escaping @Sendable (Item) -> UInt64,
+        send: @escaping @Sendable ([Item]) async throws(FileClientError) -> [Item]
+    ) async -> [Item] {
+        let left = Mutex(files.filter { size($0) > maxBytes })
+        let batches = Pace.batches(of: files.filter { size($0) <= maxBytes }, size: size) {
+            self.client.pace(for: direction)
+        }
+        await self.client.inParallel(batches, until: transfer.stop) { batch in
+            do throws(FileClientError) {
+                let failed = try await self.client.slots.holding {
+                    () async throws(FileClientError) in
+                    try await send(batch)
+                }
+                left.withLock { $0 += failed }
+            } catch {
+                for file in batch { transfer.progress.failed(bytes: size(file)) }
+                transfer.stop.end(with: error)
+            }
+        }
+        return left.withLock { $0 }
+    }
+}
+
+extension Pace {
+    /// Divides small files into batches. `pace` is consulted whenever the next one is needed.
+    package static func batches<Item>(
+        of files: [Item], size: @escaping (Item) -> UInt64, pace: @escaping () -> Pace
+    ) -> some Sequence<[Item]> {
+        sequence(state: files[...]) { rest -> [Item]? in
+            // The last file may exceed the pace, but not the limit of a request.
+            var freeBytes = min(
+                pace().requestBytes, BatchRequest.maxContentBytes - RemoteFolder.maxSmallFileBytes)
+            var batch: [Item] = []
+            while freeBytes > 0, batch.count < BatchRequest.maxChanges, let next = rest.popFirst() {
+                batch.append(next)
+                freeBytes -= Int(size(next))
+            }
+            return batch.isEmpty ? nil : batch
+        }
+    }
+}
