@@ -338,7 +338,7 @@ let all: [Target] = [
         "Tests/Core/ConsensusTests",
         "Consensus Primitives RaftSimulation TestSupport Wire", data: ["Scripts"]),
     tests("Tests/Core/DeltaTests", "Cryptography Delta Primitives"),
-    tests("Tests/Core/FormatsTests", "Formats Primitives", data: ["Archives"]),
+    tests("Tests/Core/FormatsTests", "Formats Primitives"),
     tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
     tests("Tests/Core/HealthTests", "Health Primitives Wire"),
     tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),

@@ -1731,10 +1731,6 @@ paths:
         long as the folder hasn't changed. A tar archive can't be resumed, but can hold any number of files.
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [zip, tar], default: zip}}
-        - name: hashes
-          in: query
-          schema: {type: boolean, default: false}
-          description: Add each file's `content_hash` to a tar archive, as the record HOLDFAST.content_hash
         - name: If-Range
           in: header
           schema: {type: string}
@@ -1759,36 +1755,6 @@ paths:
       responses:
         "200": {description: The folder exists}
         default: {description: "An error, without a body"}
-    put:
-      summary: Extract a tar archive into a folder
-      description: Entries that can't be stored, such as sparse files and hard links, are reported. All others are stored.
-      requestBody:
-        required: true
-        content:
-          "application/octet-stream": {schema: {type: string, format: binary}}
-      responses:
-        "200":
-          description: What was stored, and what failed
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [files, folders, bytes, failed, failures]
-                properties:
-                  files: {type: integer}
-                  folders: {type: integer}
-                  bytes: {$ref: "#/components/schemas/Size"}
-                  failed: {type: integer}
-                  failures:
-                    type: array
-                    description: The first 1,000 failures
-                    items:
-                      type: object
-                      required: [path, detail]
-                      properties:
-                        path: {type: string, nullable: true, description: "The path in the archive, or null for the unread rest of the archive"}
-                        detail: {type: string}
-        default: {$ref: "#/components/responses/Problem"}
   /v1/uploads:
     get:
       summary: List the user's unfinished uploads

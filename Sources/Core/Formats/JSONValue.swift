@@ -1,7 +1,7 @@
 // Formats reads and writes the document formats of the APIs, strictly and within limits, because
 // the input is untrusted. Start with `JSONValue` for JSON, `XMLElement` and `XMLWriter` for XML,
-// and `MultipartDecoder` for multipart bodies. `TarReader`, `TarWriter` and `ZipLayout` in
-// `Archives/` handle archives incrementally. Nothing here performs I/O.
+// and `MultipartDecoder` for multipart bodies. `TarWriter` and `ZipLayout` in `Archives/` write
+// archives incrementally. Nothing here performs I/O.
 
 /// A JSON value (RFC 8259).
 package enum JSONValue: Equatable, Sendable {

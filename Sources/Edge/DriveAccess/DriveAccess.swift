@@ -175,9 +175,6 @@ package final class DriveAccess: Sendable {
         package var conditions: SaveConditions?
         /// If set, the content becomes an old version of the file.
         var imported: ImportedVersion?
-        /// Whether an owner's small file is stored without a preflight. A refusal doesn't end a
-        /// request with many files, so they need it.
-        var mayOmitPreflight = true
 
         package init(to path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible) {
             self.path = path
@@ -196,7 +193,7 @@ package final class DriveAccess: Sendable {
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
         let size = upload.stated.sizeBytes
         let isInline = size.map { $0 <= self.objects.bodies.inlineBytes } ?? false
-        let isTrusted = isOwn && upload.mayOmitPreflight && size ?? 0 <= Self.largeFileBytes
+        let isTrusted = isOwn && size ?? 0 <= Self.largeFileBytes
         // An old version doesn't count against the quota for files.
         if upload.imported == nil, !isTrusted, !isInline {
             try await self.preflight(for: upload, deadline: deadline)

@@ -69,7 +69,6 @@ extension FilesRoute {
         .init(.post, "download-urls", DownloadURLOperations.create),
         .init(.get, "archive/{*}", ArchiveOperations.get),
         .init(.head, "archive/{*}", ArchiveOperations.get),
-        .init(.put, "archive/{*}", ArchiveOperations.put),
         .init(.get, "content/{*}", ContentOperations.get),
         .init(.head, "content/{*}", ContentOperations.get),
         .init(.put, "content/{*}", compressed: true, ContentOperations.put),

@@ -72,11 +72,10 @@ package enum FolderResponse {
     /// Sends a tar archive. The folder may have any size, but the download has no length and can't
     /// be resumed.
     ///
-    /// - Parameter includesHashes: Whether to record each file's content hash in the archive.
     /// - Throws: `Refusal` if the folder can't be read.
     package static func serveTar(
         of folder: LocatedItem, in drive: BucketName, for subject: Subject, _ drives: DriveAccess,
-        to exchange: APIExchange, includesHashes: Bool = false
+        to exchange: APIExchange
     ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
@@ -85,8 +84,7 @@ package enum FolderResponse {
         headers.addChecked("Vary", "Accept-Encoding")
         guard exchange.head.method != .head else { return await exchange.respond(.ok, headers) }
         let archive = TarDownload(
-            of: folder, named: name, in: drive, for: subject, drives, on: exchange.loop,
-            includesHashes: includesHashes)
+            of: folder, named: name, in: drive, for: subject, drives, on: exchange.loop)
         try await exchange.stream(.ok, headers, lengthBytes: nil, as: exchange.generatedCoding) {
             try await archive.next()
         }

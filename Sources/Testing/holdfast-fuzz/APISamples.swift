@@ -72,7 +72,6 @@ enum APISamples {
         GET /v1/files/$file/sums?version_id=$new&offset=0&piece_size=4096&length=4194304
         GET /v1/content/ada/d/a?version_id=$old&download=true|Range: bytes=1-2,-3
         GET /v1/archive/ada/d?format=zip|Range: bytes=10-200
-        PUT /v1/archive/ada/x?parents=true|Content-Type: application/octet-stream||$tar
         PUT /v1/content/ada/z|Content-Encoding: zstd||$zstd
         404 GET /v1/files/$file/thumbnail?size=medium&version_id=$new
         POST /v1/files/$dir/fences/18446744073709551615

@@ -33,7 +33,6 @@ final class APISession: @unchecked Sendable {
     private lazy var variables: [String: [UInt8]] = [
         "session": Array(sample(self.user.token).utf8),
         "basic": Array(Base64.encode(Array("ada:\(sample(self.user.token))".utf8)).utf8),
-        "tar": FuzzTarget.tarSample,
         "zstd": Zstd.compress(Array("0123456789".utf8)[...], level: 3),
     ]
 

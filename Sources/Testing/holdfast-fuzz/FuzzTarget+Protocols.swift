@@ -102,7 +102,6 @@ extension FuzzTarget {
         },
         Self("body.patch", bytes: [[0x72, 0x73, 2, 0x36, 2, 97, 98, 0x45, 1, 8, 0]], Self.patch),
         Self("body.piece-sums", bytes: [[]]) { try PieceSum.decode($0) },
-        Self("body.tar", bytes: [Self.tarSample], Self.tar),
         Self(
             "body.zstd", bytes: [Zstd.compress(Self.tarSample[...], level: 3)], fixedBytes: 16 << 20
         ) {
@@ -195,31 +194,5 @@ extension FuzzTarget {
             }
         }
         return true
-    }
-
-    /// An archive of one file, with an extended header.
-    static var tarSample: [UInt8] {
-        let path = String(repeating: "long name of a folder/", count: 14) + "name"
-        let entry = ArchiveEntry(path, .file, sizeBytes: 1, modifiedNanoseconds: 1_500_000_001)
-        return TarWriter.header(of: entry) + [97] + TarWriter.padding(after: 1) + TarWriter.end
-    }
-
-    /// Corrects each header's checksum, which would otherwise refuse almost every input.
-    private static func tar(_ bytes: [UInt8]) throws -> Bool? {
-        var tar = TarReader()
-        var reader = ByteReader(bytes)
-        while true {
-            var block = Array(try reader.readRaw(TarWriter.blockBytes))
-            block.replaceSubrange(148..<156, with: repeatElement(32, count: 8))
-            let sum = String(block.reduce(0) { $0 + Int($1) }, radix: 8).utf8
-            block.replaceSubrange(148..<148 + sum.count, with: sum)
-            switch try tar.read(header: block) {
-            case .readExtendedHeader(let count):
-                try tar.read(extendedHeader: Array(try reader.readRaw(count)))
-                _ = try reader.readRaw(TarWriter.padding(after: UInt64(count)).count)
-            case .next: continue
-            case .entry, .skip, .end: return true
-            }
-        }
     }
 }

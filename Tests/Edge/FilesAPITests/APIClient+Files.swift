@@ -17,6 +17,26 @@ extension APIClient {
         try await self.expect(201, "PUT content/\(path)?parents=true", text: text).string("id")
     }
 
+    /// Creates files below a folder in batches. By default each contains its own relative path.
+    func create(
+        _ paths: [String], in folder: String, text: (String) -> String = { $0 }
+    ) async throws {
+        for start in stride(from: 0, to: paths.count, by: 1_000) {
+            let batch = paths[start...].prefix(1_000)
+            let changes = batch.map { path -> JSONValue in
+                [
+                    "action": "put", "path": "\(folder)/\(path)",
+                    "size": .integer(text(path).utf8.count),
+                ]
+            }
+            let document: JSONValue = ["changes": .array(changes)]
+            let response = try await self.expect(
+                200, "POST batch", body: document.line + batch.flatMap { text($0).utf8 },
+                headers: ["Content-Type": "application/octet-stream"])
+            expectEqual(response.list("results").compactMap { $0["problem"] }, [])
+        }
+    }
+
     func content(_ path: String) async throws -> String {
         try await self.get("content/\(path)").text
     }
@@ -92,17 +112,6 @@ enum Form {
     static func file(_ name: String, _ text: String) -> [UInt8] {
         self.body(files: [(name, Array(text.utf8))])
     }
-}
-
-/// Returns a tar archive of files that each contain their own path.
-func tar(_ paths: [String]) -> [UInt8] {
-    var archive: [UInt8] = []
-    for path in paths {
-        let size = UInt64(path.utf8.count)
-        archive += TarWriter.header(of: ArchiveEntry(path, .file, sizeBytes: size))
-        archive += Array(path.utf8) + TarWriter.padding(after: size)
-    }
-    return archive + TarWriter.end
 }
 
 extension [UInt8] {

@@ -4,25 +4,10 @@ import Testing
 
 /// `Tests/EndToEnd/files/test_archives.py` checks the formats against real archivers.
 @Suite struct ArchiveTests {
-    @Test func `a body that isn't a tar archive is rejected`() throws {
-        try APIClient.run { _, ben in
-            let text = String(repeating: "no archive", count: 100)
-            try await ben.expect(400, "PUT archive/ben/a", text: text).has(["field": "body"])
-        }
-    }
-
-    @Test func `a truncated archive stores its complete files, and reports the rest`() throws {
-        try APIClient.run { _, ben in
-            let cut = Array(tar(["a", "b"]).dropLast(TarWriter.end.count + 700))
-            try await ben.expect(200, "PUT archive/ben/cut", body: cut)
-                .has(["files": 1, "failures": [["path": .null]]])
-        }
-    }
-
-    @Test func `the files of an archive are listed once each among the recent files`() throws {
+    @Test func `the files of a batch are listed once each among the recent files`() throws {
         try APIClient.run { _, ben in
             try await ben.create("ben/first")
-            try await ben.expect(200, "PUT archive/ben/notes", body: tar(["a", "in/b", "in/c"]))
+            try await ben.create(["a", "in/b", "in/c"], in: "ben/notes")
             try await ben.create("ben/notes/last")
             try await ben.put("ben/notes/in/c", "new")
             let recent = try await ben.at(2).get("search?type=file&order=updated").rows(
@@ -35,7 +20,7 @@ import Testing
 
     @Test func `a zip download resumes at another edge, unless the folder has changed`() throws {
         try APIClient.run { _, ben in
-            try await ben.expect(200, "PUT archive/ben/d", body: tar((0..<40).map { "in/\($0)" }))
+            try await ben.create((0..<40).map { "in/\($0)" }, in: "ben/d")
             try await ben.expect(201, "PUT content/ben/d/big", body: .large(600_000))
             let folder = try await ben.id("ben/d")
             let whole = try await ben.get("archive/\(folder)?format=zip")

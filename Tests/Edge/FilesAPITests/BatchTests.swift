@@ -181,14 +181,6 @@ extension RemoteItem {
             expectEqual(
                 try await statuses(["ada/x", "ben/a", "ben/a/b"], seed: 2), [404, 412, 409])
             expectEqual(try await statuses(["ben/a"], seed: 1), [200])
-            var archive: [UInt8] = []
-            for size in [102_400, 307_200] {
-                archive += TarWriter.header(
-                    of: ArchiveEntry("a/\(size)", .file, sizeBytes: UInt64(size)))
-                archive += bytes(size, 4)
-            }
-            try await ben.expect(200, "PUT archive/ben", body: archive + TarWriter.end)
-                .has(["files": 0])
             expectEqual(ben.storedChunks, before)
             expectEqual(try await statuses(["ben/a", "ben/b"], seed: 3), [412, 200])
             expectTrue(ben.storedChunks != before)

@@ -126,7 +126,7 @@ import Testing
         try APIClient.run { _, ben in
             for (line, coding, usable) in [
                 ("PUT content/ben/a", "gzip", "zstd"), ("PUT content/ben/a", "zstd, zstd", "zstd"),
-                ("PUT archive/ben", "zstd", "identity"), ("POST sessions", "zstd", "identity"),
+                ("POST sessions", "zstd", "identity"),
                 ("PUT /dav/ben/a", "zstd", "identity"),
             ] {
                 let response = try await ben.expect(

@@ -58,18 +58,14 @@ import Testing
             #expect(try await ben.send("GET", "/v1/content/ben/copy/\(song)").text == "song")
             #expect(try await ben.send("GET", "/ben/copy/\(song)").text == "song")
 
-            let tar =
-                TarWriter.header(of: ArchiveEntry("a/\u{301}b", .file)) + TarWriter.end
-                + TarWriter.header(of: ArchiveEntry("appended", .file)) + TarWriter.end
-            let report = try await ben.send("PUT", "/v1/archive/ben/tar", body: tar).document
-            #expect(report?["files"] == .integer(1) && report?["failed"] == .integer(1))
-            #expect(try await ben.send("GET", "/v1/content/ben/tar/a/%CC%81b").status == .ok)
+            try await ben.create(["a/\u{301}b"], in: "ben/new")
+            #expect(try await ben.send("GET", "/v1/content/ben/new/a/%CC%81b").status == .ok)
 
             for (method, target) in [
                 ("PUT", "/v1/content/ben/z"), ("PUT", "/dav/ben/z"), ("PUT", "/ben/z"),
                 ("POST", "/files?name=z"), ("POST", "/ben/z?uploads"),
                 ("PUT", "/ben/z?partNumber=1&uploadId=1"),
-                ("PUT", "/v1/archive/ben/z"), ("POST", "/remote.php/dav/bulk"),
+                ("POST", "/remote.php/dav/bulk"),
             ] {
                 let body: [UInt8] = target.hasSuffix("uploads") ? [] : [0x1f, 0x8b]
                 let response = try await ben.send(

@@ -140,7 +140,7 @@ import Testing
 
     @Test func `a paginated listing equals the full one, and can select fields`() throws {
         try APIClient.run { _, ben in
-            try await ben.expect(200, "PUT archive/ben/many", body: tar((10..<35).map { "\($0)" }))
+            try await ben.create((10..<35).map { "\($0)" }, in: "ben/many")
             let folder = try await ben.id("ben/many")
             let names = try await ben.names(in: folder)
             expectEqual(names.count, 25)

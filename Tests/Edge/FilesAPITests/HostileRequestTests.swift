@@ -25,15 +25,12 @@ import Testing
 
     @Test func `a hostile request gets its response, and the drive stays available`() throws {
         try APIClient.run { _, ben in
-            var tar: [UInt8] = []
-            for number in 0..<Self.fileCount {
-                tar += TarWriter.header(of: ArchiveEntry("a\(number)", .file))
-            }
-            tar += TarWriter.end
+            let names = (0..<Self.fileCount).map { "a\($0)" }
             let long = String(repeating: "/" + String(repeating: "n", count: 255), count: 4)
             for folder in ["many", "long\(long)"] {
-                let report = try await ben.send("PUT", "/v1/archive/ben/\(folder)", body: tar)
-                try #require(report.document?["files"] == .integer(Self.fileCount))
+                let created = try await ben.expect(
+                    201, "POST folders", ["path": "ben/\(folder)", "parents": true])
+                try await ben.create(names, in: created.string("id")) { _ in "" }
             }
 
             for row in Self.rows {

@@ -11,12 +11,16 @@ import Testing
 
     /// Creates a folder that is large enough for a test to act while it is copied.
     private static func folder(_ path: String, _ user: APIClient) async throws -> APIResponse {
-        let special = [
-            ArchiveEntry("empty", .folder), ArchiveEntry("link", .symbolicLink(target: "big")),
-        ]
         let files = (0..<100).map { "\($0 % 20)/\($0)" } + [self.longPath]
+        try await user.create(files, in: path)
+        try await user.expect(201, "POST folders", ["path": "\(path)/empty"])
+        let link: JSONValue = [
+            "changes": [["action": "put", "path": "\(path)/link", "size": 3, "symlink": true]]
+        ]
         try await user.expect(
-            200, "PUT archive/\(path)", body: special.flatMap(TarWriter.header) + tar(files))
+            200, "POST batch", body: link.line + Array("big".utf8),
+            headers: ["Content-Type": "application/octet-stream"]
+        ).has(["results": [["file": ["kind": "link"]]]])
         try await user.expect(201, "PUT content/\(path)/big", body: bytes(300_000))
         return try await user.get("files?path=\(path)")
     }

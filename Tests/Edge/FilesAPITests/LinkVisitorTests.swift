@@ -33,11 +33,7 @@ import Testing
 
     @Test func `a folder of 1,001 files has a second page`() throws {
         try LinkTests.run { ben, plans, visitor, _ in
-            var archive: [UInt8] = []
-            for number in 1_000..<2_000 {
-                archive += TarWriter.header(of: ArchiveEntry("\(number)", .file))
-            }
-            try await ben.expect(200, "PUT archive/\(plans)", body: archive + TarWriter.end)
+            try await ben.create((1_000..<2_000).map { "\($0)" }, in: plans)
             let first = try await LinkTests.page(try await ben.link(plans).string("path"), visitor)
             expectEqual(first.ranges(of: "<li data-size").count, 1_000)
             let next = try #require(first.firstRange(of: #"rel="next" href=""#))

@@ -107,14 +107,11 @@ struct RevocationAccount: Sendable {
 
     private mutating func addSessionProbes() async throws {
         let (docs, bearer) = ("\(self.drive)/docs", [self.bearer])
-        let entry = ArchiveEntry("from-tar", .file, sizeBytes: 3_072)
-        let archive = TarWriter.header(of: entry) + bytes(3_072) + TarWriter.end
         self.add(.session, "GET /v1/content/\(docs)/big", bearer)
         self.add(.session, "GET /v1/archive/\(docs)?format=zip", bearer)
         self.add(.session, "GET /v1/archive/\(docs)?format=tar", bearer)
         self.add(.session, "GET /\(docs)/big", bearer)
         self.add(.session, "PUT /v1/content/\(docs)/by-session", bearer, Self.upload)
-        self.add(.session, "PUT /v1/archive/\(docs)", bearer, .upload(archive))
         let secrets: [(RevocationProbe.Credential, String)] = [
             (.appPassword, self.appPassword), (.password, APIClient.password),
         ]

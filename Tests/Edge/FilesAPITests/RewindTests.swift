@@ -150,7 +150,7 @@ extension APIClient {
         try APIClient.run(nodeCount: 5) { _, ben in
             try await ben.create("ben/keep")
             let time = try await ben.moment()
-            try await ben.expect(200, "PUT archive/ben", body: tar((0..<200).map { "\($0)" }))
+            try await ben.create((0..<200).map { "\($0)" }, in: "ben")
             let job = try await ben.at(4).startRewind("ben:1", to: time)
             ben.testbed[4].crash()
             try await ben.startRewind("ben:1", to: time).has(["id": job.value("id")])

@@ -68,9 +68,7 @@ final class RoleFixture: Sendable {
             return text
         }
         let line = try await fill(row.line)
-        let body =
-            row.body == "<tar>" ? tar([self.newName()]) : Array(try await fill(row.body).utf8)
-        return (line, body)
+        return (line, Array(try await fill(row.body).utf8))
     }
 
     private func newName() -> String {

@@ -151,7 +151,6 @@ enum RoleTable {
     private static let transfers = [
         Row("GET archive/<drive>", viewers),
         Row("HEAD archive/<drive>?format=tar", viewers),
-        Row("PUT archive/<drive>", "<tar>", uploaders),
         Row("GET content/<file>", viewers),
         Row("HEAD content/<file>", viewers),
         Row("PUT content/<new path>", "x", uploaders, 201),

@@ -76,7 +76,7 @@ def test_the_user_guide_downloads_what_it_uploads(follow, checkout):
     run = checkout / "cluster/run"
     assert (run / "downloads/users.md").read_bytes() == (ROOT / "ops/guide/users.md").read_bytes()
     assert (run / "license.txt").read_bytes() == (ROOT / "LICENSE").read_bytes()
-    assert b"ops/reference/promises.md" in (run / "ops.zip").read_bytes()
+    assert b"legal/license.txt" in (run / "legal.zip").read_bytes()
 
 
 @pytest.mark.long

@@ -1,9 +1,8 @@
-"""Folders that are uploaded and downloaded as archives, written and read by real archivers."""
+"""Folders that are downloaded as archives, and read by real archivers."""
 
-import io
 import os
 import subprocess
-import tarfile
+import time
 
 import pytest
 
@@ -12,53 +11,26 @@ FILES = {
     "plan.txt": b"plan a\n", "Grüße/日本語 🎉.txt": "こんにちは".encode(), "empty": b"",
     f"{LONG}/{LONG}/{LONG}.bin": os.urandom(300_000), "films/large.bin": os.urandom((8 << 20) + 77),
     "run.sh": b"#!/bin/sh\n"}
-SAMPLES = list(FILES)
 FILES |= {f"many/{number}": b"%d" % number for number in range(600)}
 SYMLINKS = {"link to the plan": "plan.txt", "Grüße/far": f"../{LONG}/{LONG}"}
 MTIME = 981_173_106
 
 
-def pack(tar_format):
-    """Returns an archive with every kind of entry that a drive supports, and two that it doesn't."""
-    body = io.BytesIO()
-    with tarfile.open(fileobj=body, mode="w", format=tar_format) as tar:
-        def add(name, content=b"", **attributes):
-            entry = tarfile.TarInfo(f"./{name}")
-            for key, value in {"size": len(content), "mtime": MTIME, **attributes}.items():
-                setattr(entry, key, value)
-            tar.addfile(entry, io.BytesIO(content))
-
-        add("no files", type=tarfile.DIRTYPE, mode=0o755)
-        for name, content in FILES.items():
-            add(name, content, mode=0o755 if name == "run.sh" else 0o644)
-        for name, target in SYMLINKS.items():
-            add(name, type=tarfile.SYMTYPE, linkname=target)
-        add("device", type=tarfile.CHRTYPE)
-        add("not UTF-8 \udcff")
-    return body.getvalue()
-
-
-@pytest.mark.parametrize("tar_format", [tarfile.PAX_FORMAT, tarfile.GNU_FORMAT], ids=["pax", "gnu"])
-def test_a_tar_upload_stores_what_it_can_and_reports_the_rest(user, tar_format):
-    report = user.send("PUT", f"archive/{user.name}/tree", pack(tar_format))
-    assert [report[count] for count in ("files", "folders", "bytes", "failed")] == [
-        len(FILES) + len(SYMLINKS), 1, sum(map(len, FILES.values())), 2]
-    device, undecodable = sorted(failure["path"] for failure in report["failures"])
-    assert device == "./device" and "not UTF-8" in undecodable
-    for path in [*SAMPLES, "many/0", "many/599"]:
-        assert user.send("GET", f"content/{user.name}/tree/{path}") == FILES[path], path
-
-
-def test_a_tar_entry_of_impossible_size_is_rejected(user):
-    entry = tarfile.TarInfo("endless")
-    entry.type, entry.size = tarfile.CHRTYPE, 2**64 - 1
-    problem = user.send("PUT", f"archive/{user.name}/a", entry.tobuf(tarfile.GNU_FORMAT), status=400)
-    assert problem["field"] == "body"
+def upload(user, folder):
+    """Creates every kind of item that a drive supports."""
+    modified = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(MTIME))
+    user.send("POST", "folders", {"path": f"{folder}/no files", "parents": True}, status=201)
+    small = {name: content for name, content in FILES.items() if name.startswith("many/")}
+    user.put_files(folder, small, modified_at=modified)
+    for name in FILES.keys() - small.keys():
+        query = f"parents=true&modified_at={modified}&executable={str(name == 'run.sh').lower()}"
+        user.send("PUT", f"content/{folder}/{name}?{query}", FILES[name], status=201)
+    user.put_files(folder, {name: target.encode() for name, target in SYMLINKS.items()}, symlink=True)
 
 
 @pytest.mark.parametrize("name, extract", [("tar", "tar -xf"), ("zip", "unzip -q")], ids=["tar", "zip"])
 def test_a_downloaded_archive_extracts_to_what_was_uploaded(user, tmp_path, name, extract):
-    user.send("PUT", f"archive/{user.name}/tree", pack(tarfile.PAX_FORMAT))
+    upload(user, f"{user.name}/tree")
     url = f"{user.url}/v1/archive/{user.name}/tree?format={name}"
     download = ["curl", "--fail", "--silent", "--noproxy", "*", "--oauth2-bearer", user.token, "-o", "a", url]
     for command in (download, [*extract.split(), "a"]):

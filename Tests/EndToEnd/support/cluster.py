@@ -210,3 +210,14 @@ class Client:
         self.headers = response.headers
         is_json = response.headers["Content-Type"] in ("application/json", "application/problem+json")
         return json.loads(content) if is_json and content else content
+
+    def put_files(self, folder, files, **members):
+        """Stores small files in batches. `files` maps paths below `folder` to their content."""
+        items = list(files.items())
+        for start in range(0, len(items), 1_000):
+            batch = dict(items[start:start + 1_000])
+            changes = [{"action": "put", "path": f"{folder}/{path}", "size": len(content), **members}
+                       for path, content in batch.items()]
+            body = json.dumps({"changes": changes}).encode() + b"\n" + b"".join(batch.values())
+            results = self.send("POST", "batch", body, Content_Type="application/octet-stream")["results"]
+            assert [result for result in results if "problem" in result] == []

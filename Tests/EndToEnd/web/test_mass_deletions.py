@@ -1,8 +1,6 @@
 """Restoring what a program has deleted by mistake, and working with thousands of files."""
 
-import io
 import subprocess
-import tarfile
 
 import pytest
 from playwright.sync_api import expect
@@ -15,11 +13,7 @@ pytestmark = pytest.mark.long
 @pytest.fixture
 def thousands(user):
     """Creates 2,200 numbered files, of which 1,005 are in the folder `lost`."""
-    archive = io.BytesIO()
-    with tarfile.open(fileobj=archive, mode="w") as tar:
-        for number in range(2_200):
-            tar.addfile(tarfile.TarInfo(f"{'lost' if number < 1_005 else 'kept'}/{number}"))
-    assert user.send("PUT", f"archive/{user.name}", archive.getvalue())["files"] == 2_200
+    user.put_files(user.name, {f"{'lost' if number < 1_005 else 'kept'}/{number}": b"" for number in range(2_200)})
 
 
 def restore_all(ada, user, count):

@@ -1,10 +1,8 @@
 """Sharing with users and teams, and by links."""
 
 import datetime
-import io
 import os
 import re
-import tarfile
 
 import pytest
 from playwright.sync_api import expect
@@ -200,11 +198,7 @@ def test_a_link_previews_text_markdown_and_images_without_an_account(ada, visit)
 
 @pytest.mark.long
 def test_a_link_lists_1001_files_with_and_without_scripts(user, visit, browser):
-    archive = io.BytesIO()
-    with tarfile.open(fileobj=archive, mode="w") as tar:
-        for number in range(1001):
-            tar.addfile(tarfile.TarInfo(f"{number:04}.txt"))
-    user.send("PUT", f"archive/{user.name}/many", archive.getvalue())
+    user.put_files(f"{user.name}/many", {f"{number:04}.txt": b"" for number in range(1001)})
     folder = user.send("GET", f"files?path={user.name}/many")["id"]
     url = user.send("POST", f"files/{folder}/links", {}, status=201)["url"]
     visitor = visit(url)

@@ -193,35 +193,32 @@ final class DriveFixture {
         }
     }
 
-    // MARK: Archives
+    // MARK: Batches
 
-    /// Uploads an archive of files named by their indices, and retries until all are stored.
+    /// Uploads small files named by their indices, and retries until all are stored.
     ///
-    /// - Parameters:
-    ///   - names: The number of distinct names, after which they repeat.
-    ///   - stored: The expected number of stored files, if not all.
-    func storeArchive(_ sizes: [UInt64], names: Int = .max, storing stored: Int? = nil) async throws
-    {
-        let files = sizes.enumerated().flatMap { place, size in
-            TarWriter.header(of: ArchiveEntry("\(place % names)", .file, sizeBytes: size))
-                + Self.content(size) + TarWriter.padding(after: size)
+    /// - Parameter stored: The expected number of stored files, if not all.
+    func storeBatch(_ sizes: [UInt64], storing stored: Int? = nil) async throws {
+        let files = try sizes.enumerated().map { place, size in
+            let name = try #require(ItemName("\(place)"))
+            return FileBatch.File(Self.content(size), to: ItemPath([name]))
         }
         let user = self.user
         let machine = try #require(self.testbed.cluster.running.first)
         try await self.testbed.retry {
             await $0.withAccess(on: machine) { access, loop, _ in
-                let upload = TarUpload(
-                    into: ItemPath([]), of: user.drive, by: Subject(user), DriveAccess(access),
-                    on: loop)
-                let (report, _) = await upload.run(BytesSource(files + TarWriter.end))
-                guard report.files == stored ?? sizes.count else {
-                    throw AccessError.unavailable("\(report)")
+                let results = await DriveAccess(access).store(
+                    files, in: user.drive, by: Subject(user), on: loop,
+                    deadline: loop.now + .seconds(60))
+                let count = results.count { if case .success = $0 { true } else { false } }
+                guard count == stored ?? sizes.count else {
+                    throw AccessError.unavailable("\(count) stored")
                 }
             }
         }
     }
 
-    func checkArchive(_ sizes: [UInt64]) async throws {
+    func checkBatch(_ sizes: [UInt64]) async throws {
         for (place, size) in sizes.enumerated() {
             let path = ItemPath([try #require(ItemName("\(place)"))])
             #expect(try await self.read(path) == Self.content(size), "\(place)")

@@ -87,10 +87,10 @@ struct UploadScenarioTests {
     }
 }
 
-/// Tests archive uploads while machines crash.
-struct ArchiveScenarioTests {
+/// Tests batch uploads while machines crash.
+struct BatchScenarioTests {
     @Test(arguments: [331, 332] as [UInt64])
-    func `an archive stores files of all sizes while leaders crash`(seed: UInt64)
+    func `a batch stores files of all sizes while leaders crash`(seed: UInt64)
         throws
     {
         var settings = SimulatedClusterSettings()
@@ -98,17 +98,17 @@ struct ArchiveScenarioTests {
         try Testbed(seed: seed, settings).run(within: .seconds(900)) { testbed in
             let drive = try await DriveFixture(testbed)
             var random = SeededGenerator(seed: seed)
-            // The sizes cover inline files, batched chunks, and files too large for a batch.
+            // The sizes cover inline files and chunks.
             let sizes = (0..<60).map {
-                UInt64.random(in: 0...($0 % 10 == 0 ? 400_000 : 12_000), using: &random)
+                UInt64.random(in: 0...($0 % 10 == 0 ? 256 << 10 : 12_000), using: &random)
             }
             let leader = try await drive.leader()
             leader.crash()
-            try await drive.storeArchive(sizes)
+            try await drive.storeBatch(sizes)
             testbed.cluster.restart(leader)
             try await testbed.simulator.loop.sleep(for: .seconds(30))
             try await drive.leader().crash()
-            try await drive.checkArchive(sizes)
+            try await drive.checkBatch(sizes)
         }
     }
 
@@ -122,22 +122,11 @@ struct ArchiveScenarioTests {
                 machine.disk.capacityBytes = machine.disk.usedBytes + 900 << 10
             }
             let sizes: [UInt64] = [10, 200_000, 20]
-            try await drive.storeArchive(sizes, storing: 0)
+            try await drive.storeBatch(sizes, storing: 0)
             try await drive.checkUploads(0)
             for machine in testbed.cluster.machines { machine.disk.capacityBytes = 64 << 30 }
-            try await drive.storeArchive(sizes)
-            try await drive.checkArchive(sizes)
-        }
-    }
-
-    @Test func `the later of two entries with the same name wins`() throws {
-        var settings = SimulatedClusterSettings()
-        settings.buckets.append(try #require(UserName("ada")).drive)
-        try Testbed(seed: 333, settings).run(within: .seconds(900)) { testbed in
-            let drive = try await DriveFixture(testbed)
-            // A large file could overtake the small ones that wait in a batch.
-            try await drive.storeArchive([10, 20_000, 400_000, 300_000], names: 2)
-            try await drive.checkArchive([400_000, 300_000])
+            try await drive.storeBatch(sizes)
+            try await drive.checkBatch(sizes)
         }
     }
 }

@@ -16,9 +16,6 @@ import Primitives
     package var isExecutable = false
     /// The modification time in nanoseconds since 1970.
     package var modifiedNanoseconds: Int64 = 0
-    /// The content hash of a drive file: the SHA-256 of the SHA-256s of its 4 MiB blocks. It is
-    /// `nil` unless a tar archive records it.
-    package var contentHash: [UInt8]?
 
     var modifiedSeconds: Int64 {
         let (seconds, rest) = self.modifiedNanoseconds.quotientAndRemainder(

@@ -5,12 +5,9 @@ import Primitives
 /// Follow each header with the file's content and `padding(after:)`, and finish the archive with
 /// `end`.
 package enum TarWriter {
-    package static let blockBytes = 512
+    private static let blockBytes = 512
     /// The largest value that fits in a 12-byte octal field.
     private static let maxOctalValue: UInt64 = 0o77_777_777_777
-
-    /// A vendor-specific pax keyword, which other programs ignore.
-    static let contentHashKeyword = "HOLDFAST.content_hash"
 
     /// Returns the header blocks of an entry, including an extended header if it needs one.
     package static func header(of entry: ArchiveEntry) -> [UInt8] {
@@ -37,9 +34,6 @@ package enum TarWriter {
             records += Self.record(
                 "mtime",
                 Array(Timestamp.decimalSeconds(nanoseconds: entry.modifiedNanoseconds).utf8))
-        }
-        if let hash = entry.contentHash {
-            records += Self.record(Self.contentHashKeyword, Array(Hex.encode(hash).utf8))
         }
         var bytes: [UInt8] = []
         if !records.isEmpty {

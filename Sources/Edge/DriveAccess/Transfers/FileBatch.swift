@@ -27,14 +27,6 @@ package struct FileBatch: Sendable {
         /// The precondition failed only because the drive already has this very file, as it does
         /// when a write is retried after a lost response.
         case unchanged(LocatedItem)
-
-        /// The stored name, which may differ from the requested one.
-        var name: ItemName {
-            switch self {
-            case .stored(let file, _): file.name
-            case .unchanged(let place): place.item.name
-            }
-        }
     }
 
     /// The number of batches that one request stores concurrently.
@@ -110,7 +102,7 @@ extension DriveAccess {
     ///
     /// - Returns: Each file's outcome or error, in order.
     /// - Throws: If the whole batch fails.
-    func store(
+    private func store(
         _ batch: FileBatch, in drive: BucketName, by sender: LiveSubject,
         on loop: any EventLoop, deadline: Instant
     ) async throws -> [Result<FileBatch.Outcome, any Error>] {

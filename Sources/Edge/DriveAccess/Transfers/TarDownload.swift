@@ -13,7 +13,6 @@ package final class TarDownload {
     private let drives: DriveAccess
     private let drive: BucketName
     private let loop: any EventLoop
-    private let includesHashes: Bool
     private var walk: DriveWalk
     private var small: SmallFiles
     private var entries: ArraySlice<(entry: DriveWalk.Entry, content: [UInt8]?)> = []
@@ -22,12 +21,10 @@ package final class TarDownload {
     private var piece: [UInt8] = []
     private var isOver = false
 
-    /// - Parameter includesHashes: Whether to record each file's content hash in the archive.
     package init(
         of folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
-        _ drives: DriveAccess, on loop: any EventLoop, includesHashes: Bool = false
+        _ drives: DriveAccess, on loop: any EventLoop
     ) {
-        self.includesHashes = includesHashes
         self.drives = drives
         self.drive = drive
         self.loop = loop
@@ -78,7 +75,6 @@ package final class TarDownload {
             self.piece += TarWriter.header(of: header)
             return
         }
-        if self.includesHashes { header.contentHash = entry.item.file?.details.contentHash }
         self.piece += TarWriter.header(of: header)
         let padding = TarWriter.padding(after: header.sizeBytes)
         if let content {
