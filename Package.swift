@@ -236,8 +236,8 @@ let all: [Target] = [
     module(
         "Sources/Client/FileClient",
         """
-        Compression Cryptography Delta Formats HTTPSyntax HTTPTransport Health IORuntime Primitives
-        Signing Telemetry
+        APIDocuments Compression Cryptography Delta Formats HTTPSyntax HTTPTransport Health
+        IORuntime Primitives Signing Telemetry
         """),
     module("Sources/Client/Settings", "FileClient IORuntime Primitives Telemetry"),
     module(
@@ -261,9 +261,9 @@ let all: [Target] = [
     program(
         "Sources/Programs/holdfast",
         """
-        Backup CThumbnail Catalog ChunkStore ClusterClient Cryptography DriveAccess EdgeNode Export
-        FileClient Formats Gateway Health IORuntime Node OrderedStorage Primitives RocksStore
-        Settings Signing StoreNode SyncAgent SyncPlan Telemetry
+        APIDocuments Backup CThumbnail Catalog ChunkStore ClusterClient Cryptography DriveAccess
+        EdgeNode Export FileClient Formats Gateway Health IORuntime Node OrderedStorage Primitives
+        RocksStore Settings Signing StoreNode SyncAgent SyncPlan Telemetry
         """),
 
     module(
@@ -443,8 +443,8 @@ let all: [Target] = [
     tests(
         "Tests/Client/FileClientTests",
         """
-        Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime Primitives Signing
-        SimulatedRuntime Telemetry
+        APIDocuments Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime
+        Primitives Signing SimulatedRuntime Telemetry
         """),
     tests(
         "Tests/Client/SettingsTests",

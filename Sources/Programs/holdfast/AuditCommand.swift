@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Primitives
@@ -38,7 +39,7 @@ enum AuditCommand {
                 try await drives.audit(of: drive) { actions in
                     let shown = actions.prefix(left)
                     left -= shown.count
-                    status = ListedRows.write(shown, options, json: Line.init, cells: Self.cells)
+                    status = ListedRows.write(shown, options, json: Self.line, cells: Self.cells)
                     return status == ExitStatus.success && left > 0
                 }
             } catch FileClientError.refused(let refusal, let subject)
@@ -52,36 +53,19 @@ enum AuditCommand {
             return status
         })
 
-    private struct Line: Encodable {
-        let time: String
-        let user: String
-        let action: String
-        let name: String
-        let description: String
-        let details: [String: String]
-        let id: String?
-        let count: Int
-        let address: String
-        let session: String
-
-        init(_ action: AuditedAction) {
-            self.time = action.time
-            self.user = action.user
-            self.action = action.action
-            self.name = action.name
-            self.description = action.description
-            self.details = action.details
-            self.id = action.fileID
-            self.count = action.count
-            self.address = action.address
-            self.session = action.session
-        }
+    private static func line(_ entry: AuditDocument.Entry) -> JSONLine.Object {
+        [
+            "time": entry.time, "user": entry.username, "action": entry.action, "name": entry.name,
+            "description": entry.description, "details": Dictionary(entry.details.pairs) { $1 },
+            "id": entry.fileID, "count": entry.count, "address": entry.address,
+            "session": entry.session,
+        ]
     }
 
-    private static func cells(_ action: AuditedAction) -> [String] {
+    private static func cells(_ entry: AuditDocument.Entry) -> [String] {
         [
-            ListTime.text(action.time), action.user, action.description, action.address,
-            action.session,
+            ListTime.text(entry.time), entry.username, entry.description, entry.address,
+            entry.session,
         ]
     }
 }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Node
 import Settings
@@ -35,5 +36,4 @@ enum ClockCommand {
             OutputLine.write("accepted the date")
         },
     ]
-
 }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Node
 import Settings
 
@@ -28,5 +29,4 @@ enum ClusterCommand {
             OutputLine.write("marked all drives as restored")
         }
     ]
-
 }

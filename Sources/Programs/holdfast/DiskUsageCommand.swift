@@ -51,20 +51,15 @@ private struct UsageText {
     let isJSON: Bool
     let inBytes: Bool
 
-    private struct Line: Encodable {
-        let name: String
-        let objects: Int
-        let sizeBytes: UInt64
-    }
-
     private static let sizeColumns = 10
     private static let exactColumns = 16
     private static let countColumns = 9
 
     func line(_ usage: Usage) -> String {
         guard !self.isJSON else {
-            return JSONLine.text(
-                Line(name: usage.name, objects: usage.objects, sizeBytes: usage.sizeBytes))
+            return JSONLine.object([
+                "name": usage.name, "objects": usage.objects, "sizeBytes": usage.sizeBytes,
+            ])
         }
         let size = self.inBytes ? "\(usage.sizeBytes)" : TransferText.size(usage.sizeBytes)
         return Self.right(size, self.inBytes ? Self.exactColumns : Self.sizeColumns)

@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Settings
@@ -96,7 +97,7 @@ struct DriveLinkCommand {
         }
     }
 
-    private static func notFound(_ id: String, _ file: DriveFile) -> Int32 {
+    private static func notFound(_ id: String, _ file: FileDocument) -> Int32 {
         ErrorLine.write(
             "link \(id) not found; see holdfast link \(file.path) --list")
         return ExitStatus.notFound
@@ -126,36 +127,27 @@ struct DriveLinkCommand {
         Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 
-    private struct Line: Encodable {
-        let id: String
-        let label: String
-        let created: String
-        let createdBy: String
-        let expires: String?
-        let hasPassword: Bool
-        let role: String
-        let downloads: Int
-        let maxDownloads: Int?
-        let problem: String?
+    private static func line(_ listed: LinkDocument) -> JSONLine.Object {
+        let link = listed.settings
+        return [
+            "id": link.id, "label": link.label, "created": link.createdAt,
+            "createdBy": link.createdBy, "expires": link.expiresAt, "hasPassword": link.password,
+            "role": link.role, "downloads": link.downloads, "maxDownloads": link.maxDownloads,
+            "problem": listed.detail,
+        ]
     }
 
-    private static func line(_ link: SharedLink) -> Line {
-        Line(
-            id: link.id, label: link.label, created: link.created, createdBy: link.createdBy,
-            expires: link.expires, hasPassword: link.hasPassword, role: link.role,
-            downloads: link.downloads, maxDownloads: link.maxDownloads, problem: link.problem)
-    }
-
-    private static func cells(_ link: SharedLink) -> [String] {
-        [
-            link.id, ListTime.text(link.created), link.createdBy,
-            link.expires.map { "expires \(ListTime.text($0))" } ?? "no expiry",
-            link.hasPassword ? "password" : "", Self.use(of: link), link.label,
-            link.problem.map { "inactive: \($0)" } ?? "",
+    private static func cells(_ listed: LinkDocument) -> [String] {
+        let link = listed.settings
+        return [
+            link.id, ListTime.text(link.createdAt), link.createdBy,
+            link.expiresAt.map { "expires \(ListTime.text($0))" } ?? "no expiry",
+            link.password ? "password" : "", Self.use(of: link), link.label,
+            listed.detail.map { "inactive: \($0)" } ?? "",
         ].filter { !$0.isEmpty }
     }
 
-    private static func use(of link: SharedLink) -> String {
+    private static func use(of link: LinkSettingsDocument) -> String {
         guard link.role != ShareRole.uploader.rawValue else { return "upload only" }
         guard let limit = link.maxDownloads else { return "" }
         return "\(link.downloads) of \(limit) downloads"

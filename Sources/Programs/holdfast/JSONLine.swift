@@ -2,10 +2,24 @@ import Formats
 
 /// Encodes a value as one line of JSON, with sorted keys.
 enum JSONLine {
-    struct Bucket: Encodable {
-        let bucket: String
-        let created: String
+    /// An object that is written as a dictionary literal. Members that are `nil` are left out.
+    struct Object: Encodable, ExpressibleByDictionaryLiteral {
+        private struct Member: Encodable {
+            let value: any Encodable
+
+            func encode(to encoder: any Encoder) throws { try self.value.encode(to: encoder) }
+        }
+
+        private var members: [String: Member] = [:]
+
+        init(dictionaryLiteral members: (String, (any Encodable)?)...) {
+            for (name, value) in members { self.members[name] = value.map(Member.init) }
+        }
+
+        func encode(to encoder: any Encoder) throws { try self.members.encode(to: encoder) }
     }
+
+    static func object(_ object: Object) -> String { self.text(object) }
 
     static func text(_ value: some Encodable) -> String {
         do {

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Cryptography
 import IORuntime
@@ -253,5 +254,4 @@ extension KeyCommand {
             ? "all buckets of \(grant.owner)"
             : "\(grant.prefixes.joined(separator: " ")) of \(grant.owner)"
     }
-
 }

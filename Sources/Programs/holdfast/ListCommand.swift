@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Primitives
@@ -61,17 +62,6 @@ struct ObjectList {
 
     private static let sizeColumns = 14
 
-    private struct Folder: Encodable {
-        let folder: String
-    }
-
-    private struct Object: Encodable {
-        let key: String
-        let sizeBytes: UInt64
-        let lastModified: String
-        let etag: String
-    }
-
     /// Lists the buckets, drives and shared items.
     func showRoot(_ client: FileClient) async throws(FileClientError) -> Bool {
         let buckets = try await client.objects.buckets()
@@ -85,27 +75,20 @@ struct ObjectList {
     private func show(_ buckets: [ListedBucket]) -> Bool {
         let lines = buckets.map { bucket in
             self.isJSON
-                ? JSONLine.text(JSONLine.Bucket(bucket: bucket.name, created: bucket.created))
+                ? JSONLine.object(["bucket": bucket.name, "created": bucket.created])
                 : "\(ListTime.text(bucket.created))  \(TransferText.printable(bucket.name))\n"
         }
         return Terminal.write(lines.joined(), to: .output)
-    }
-
-    private struct Place: Encodable {
-        let path: String
-        let name: String
-        let role: String
-        let sharedBy: String?
     }
 
     /// Prints the path first, in the form that other commands accept.
     private func show(_ places: [SharedItem]) -> Bool {
         let lines = places.map { place in
             guard !self.isJSON else {
-                return JSONLine.text(
-                    Place(
-                        path: place.path, name: place.name, role: place.role,
-                        sharedBy: place.sharedBy))
+                return JSONLine.object([
+                    "path": place.path, "name": place.name, "role": place.role,
+                    "sharedBy": place.sharedBy,
+                ])
             }
             let owner = place.sharedBy.map { " by \($0)" } ?? ""
             let name = place.name == place.path ? "" : "  \(place.name)"
@@ -176,21 +159,21 @@ struct ObjectList {
 
     private func line(folder: String) -> String {
         self.isJSON
-            ? JSONLine.text(Folder(folder: folder)) : self.line(time: "", bytes: nil, name: folder)
+            ? JSONLine.object(["folder": folder]) : self.line(time: "", bytes: nil, name: folder)
     }
 
     private func line(_ object: RemoteObject, as name: String) -> String {
         guard !self.isJSON else {
-            return JSONLine.text(
-                Object(
-                    key: object.key, sizeBytes: object.sizeBytes,
-                    lastModified: object.lastModified, etag: object.etag))
+            return JSONLine.object([
+                "key": object.key, "sizeBytes": object.sizeBytes,
+                "lastModified": object.lastModified, "etag": object.etag,
+            ])
         }
         return self.line(time: object.lastModified, bytes: object.sizeBytes, name: name)
     }
 
     /// Returns a line of text for a file or folder. A folder's size is that of its contents.
-    func line(_ file: DriveFile, as name: String) -> String {
+    func line(_ file: FileDocument, as name: String) -> String {
         self.line(
             time: file.updated, bytes: file.sizeBytes, name: file.isFolder ? name + "/" : name)
     }

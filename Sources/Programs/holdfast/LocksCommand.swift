@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Settings
@@ -44,7 +45,8 @@ enum LocksCommand {
         for lock in try await drives.locks(of: drives.file(named: options.operands[0])) {
             let path = try await drives.existing(lock.fileID).path
             if options.flag("break") { try await drives.release(lock, at: path) }
-            lines.append(Line(id: lock.id, path: path, user: lock.user, expires: lock.expires))
+            lines.append(
+                Line(id: lock.id, path: path, user: lock.lockedBy, expires: lock.expiresAt))
         }
         guard options.flag("break") else {
             return ListedRows.write(lines, options, json: \.self) {

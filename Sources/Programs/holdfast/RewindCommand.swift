@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import Formats
 import IORuntime
@@ -67,8 +68,8 @@ enum RewindCommand {
     }
 
     private static func listActivity(_ client: RewindClient) async throws(FileClientError) {
-        let rows = try await client.activity().map { burst in
-            let first = (ISOTime.nanoseconds(of: burst.time) ?? 0) / 1_000_000
+        let rows = try await client.activity().activity.map { burst in
+            let first = (ISOTime.nanoseconds(of: burst.firstAt) ?? 0) / 1_000_000
             return [ISOTime.text(Timestamp(milliseconds: first - 1)), "\(burst.changes)"]
         }
         Terminal.write(ListedRows.text(rows), to: .output)
@@ -83,8 +84,8 @@ enum RewindCommand {
     private static func preview(
         _ client: RewindClient, to time: String
     ) async throws(FileClientError) {
-        let (changes, total, mayEvict) = try await client.preview(to: time)
-        let rows = changes.map { change -> [String] in
+        let plan = try await client.preview(to: time)
+        let rows = plan.changes.map { change -> [String] in
             let (now, then) = (change.path ?? "", change.pastPath ?? change.path ?? "")
             if let problem = Self.problems[change.action] {
                 return ["warning", "\(then): \(problem)"]
@@ -92,8 +93,8 @@ enum RewindCommand {
             return change.action == "move" ? ["move", "\(now) -> \(then)"] : [change.action, then]
         }
         Terminal.write(ListedRows.text(rows), to: .output)
-        if total > rows.count { OutputLine.write("and \(total - UInt64(rows.count)) more") }
-        if mayEvict {
+        if plan.total > rows.count { OutputLine.write("and \(plan.total - rows.count) more") }
+        if plan.mayEvictHistory {
             ErrorLine.note("trash and versions are nearly full, so older ones may be evicted")
         }
         ErrorLine.note(rows.isEmpty ? "nothing has changed since then" : "add --yes to rewind")

@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Primitives
@@ -56,16 +57,7 @@ enum SearchCommand {
             return unavailable.isEmpty ? ExitStatus.success : ExitStatus.partialFailure
         })
 
-    private struct Line: Encodable {
-        let id: String
-        let path: String
-        let name: String
-        let isFolder: Bool
-        let sizeBytes: UInt64
-        let lastModified: String
-    }
-
-    private static func line(_ file: DriveFile, _ options: ParsedOptions) -> String {
+    private static func line(_ file: FileDocument, _ options: ParsedOptions) -> String {
         guard options.flag("json") else {
             let isLong = options.flag("long")
             let line = ObjectList(isJSON: false, isHuman: true, isLong: isLong)
@@ -73,10 +65,9 @@ enum SearchCommand {
             guard isLong, file.path == file.id else { return line }
             return "\(line.dropLast())  (\(TransferText.printable(file.name)))\n"
         }
-        return JSONLine.text(
-            Line(
-                id: file.id, path: file.path, name: file.name, isFolder: file.isFolder,
-                sizeBytes: file.sizeBytes,
-                lastModified: file.updated))
+        return JSONLine.object([
+            "id": file.id, "path": file.path, "name": file.name, "isFolder": file.isFolder,
+            "sizeBytes": file.sizeBytes, "lastModified": file.updated,
+        ])
     }
 }

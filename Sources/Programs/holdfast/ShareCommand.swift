@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Primitives
@@ -137,7 +138,7 @@ struct ShareCommand {
             }
             ErrorLine.write(
                 "\(user) still has access to \(file.path) as \(other.role) of "
-                    + "\(other.shared.path): holdfast share \(other.shared.path) --revoke "
+                    + "\(other.through.path): holdfast share \(other.through.path) --revoke "
                     + user)
             return ExitStatus.failure
         }
@@ -166,61 +167,36 @@ struct ShareCommand {
 
     // MARK: - Lists
 
-    private struct GrantLine: Encodable {
-        let user: String
-        let role: String
-        let path: String?
-        let granted: String?
-        let grantedBy: String?
-        var expires: String?
-    }
+    private typealias Row = (json: JSONLine.Object, cells: [String])
 
     /// - Parameter owner: The owner to list before the grants, if any.
-    private func write(_ grants: [FileGrant], owner: String?) -> Int32 {
-        var lines =
-            owner.map {
-                [GrantLine(user: $0, role: "owner", path: nil, granted: nil, grantedBy: nil)]
-            } ?? []
-        lines += grants.map {
-            GrantLine(
-                user: $0.user, role: $0.role, path: $0.shared.path, granted: $0.granted,
-                grantedBy: $0.grantedBy, expires: $0.expires)
-        }
-        return ListedRows.write(lines, self.options, json: \.self) { line in
-            guard let path = line.path, let granted = line.granted else {
-                return [line.user, line.role]
-            }
-            let until = line.expires.map { " (until \(ListTime.text($0)))" } ?? ""
-            return [line.user, line.role, ListTime.text(granted), path + until]
-        }
-    }
-
-    private struct ShareLine: Encodable {
-        let id: String
-        let path: String
-        let name: String
-        let isFolder: Bool
-        let role: String
-        let shared: String
-        let sharedBy: String
-        let team: String?
-        let state: String
-    }
-
-    private func write(_ shares: [ReceivedShare]) -> Int32 {
-        let lines = shares.map {
-            ShareLine(
-                id: $0.file.id, path: $0.file.path, name: $0.file.name,
-                isFolder: $0.file.isFolder, role: $0.role, shared: $0.shared,
-                sharedBy: $0.sharedBy, team: $0.team, state: $0.state)
-        }
-        return ListedRows.write(lines, self.options, json: \.self) { line in
-            [
-                line.sharedBy, line.role, ListTime.text(line.shared), line.path,
-                line.name + (line.isFolder ? "/" : "")
-                    + (line.team.map { " (with \($0))" } ?? "")
-                    + (line.state == "accepted" ? "" : " (\(line.state))"),
+    private func write(_ grants: [GrantDocument], owner: String?) -> Int32 {
+        var rows = grants.map { grant -> Row in
+            let (user, path) = (grant.username, grant.through.path)
+            let json: JSONLine.Object = [
+                "user": user, "role": grant.role, "path": path, "granted": grant.grantedAt,
+                "grantedBy": grant.grantedBy, "expires": grant.expiresAt,
             ]
+            let until = grant.expiresAt.map { " (until \(ListTime.text($0)))" } ?? ""
+            return (json, [user, grant.role, ListTime.text(grant.grantedAt), path + until])
         }
+        if let owner { rows.insert((["user": owner, "role": "owner"], [owner, "owner"]), at: 0) }
+        return ListedRows.write(rows, self.options, json: \.json, cells: \.cells)
+    }
+
+    private func write(_ shares: [ShareDocument]) -> Int32 {
+        let rows = shares.map { share -> Row in
+            let (file, role) = (share.file, share.file[.role] ?? "")
+            let json: JSONLine.Object = [
+                "id": file.id, "path": file.path, "name": file.name, "isFolder": file.isFolder,
+                "role": role, "shared": share.sharedAt, "sharedBy": share.sharedBy,
+                "team": share.team, "state": share.state,
+            ]
+            var name = file.name + (file.isFolder ? "/" : "")
+            if let team = share.team { name += " (with \(team))" }
+            if share.state != "accepted" { name += " (\(share.state))" }
+            return (json, [share.sharedBy, role, ListTime.text(share.sharedAt), file.path, name])
+        }
+        return ListedRows.write(rows, self.options, json: \.json, cells: \.cells)
     }
 }

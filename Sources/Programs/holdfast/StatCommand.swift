@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Settings
@@ -39,31 +40,8 @@ enum StatCommand {
 }
 
 private enum StatText {
-    private struct Object: Encodable {
-        let bucket: String
-        let key: String
-        let sizeBytes: UInt64
-        let lastModified: String
-        let etag: String
-        let contentType: String?
-        let sha256: String?
-        let checksums: [String: String]
-        let headers: [String: String]
-    }
-
-    private struct Folder: Encodable {
-        let id: String
-        let path: String
-        let name: String
-        let owner: String
-        let files: Int
-        let folders: Int
-        let sizeBytes: UInt64
-        let lastModified: String
-    }
-
     /// Describes a drive, or a folder in one.
-    private static func text(of folder: DriveFile, isJSON: Bool) -> String {
+    private static func text(of folder: FileDocument, isJSON: Bool) -> String {
         guard isJSON else {
             return Self.table([
                 ("folder", folder.path), ("name", folder.name), ("owner", folder.owner),
@@ -72,11 +50,11 @@ private enum StatText {
                 ("modified", ListTime.text(folder.updated) + " UTC"), ("id", folder.id),
             ])
         }
-        return JSONLine.text(
-            Folder(
-                id: folder.id, path: folder.path, name: folder.name, owner: folder.owner,
-                files: folder.fileCount, folders: folder.folderCount, sizeBytes: folder.sizeBytes,
-                lastModified: folder.updated))
+        return JSONLine.object([
+            "id": folder.id, "path": folder.path, "name": folder.name, "owner": folder.owner,
+            "files": folder.fileCount, "folders": folder.folderCount, "sizeBytes": folder.sizeBytes,
+            "lastModified": folder.updated,
+        ])
     }
 
     static func of(
@@ -96,13 +74,13 @@ private enum StatText {
             throw try await store.isFolder(path) ? .isFolder(path) : .noSuchObject(path)
         }
         guard isJSON else { return Self.lines(of: object) }
-        return JSONLine.text(
-            Object(
-                bucket: path.bucket, key: path.key, sizeBytes: object.sizeBytes,
-                lastModified: object.lastModified, etag: object.etag,
-                contentType: object.contentType, sha256: object.sha256,
-                checksums: Dictionary(object.checksums.map { ($0.algorithm, $0.value) }) { $1 },
-                headers: Dictionary(object.headers.map { ($0.name, $0.value) }) { $1 }))
+        return JSONLine.object([
+            "bucket": path.bucket, "key": path.key, "sizeBytes": object.sizeBytes,
+            "lastModified": object.lastModified, "etag": object.etag,
+            "contentType": object.contentType, "sha256": object.sha256,
+            "checksums": Dictionary(object.checksums.map { ($0.algorithm, $0.value) }) { $1 },
+            "headers": Dictionary(object.headers.map { ($0.name, $0.value) }) { $1 },
+        ])
     }
 
     private static func bucket(
@@ -116,7 +94,7 @@ private enum StatText {
                 ("bucket", found.name), ("created", ListTime.text(found.created) + " UTC"),
             ])
         }
-        return JSONLine.text(JSONLine.Bucket(bucket: found.name, created: found.created))
+        return JSONLine.object(["bucket": found.name, "created": found.created])
     }
 
     private static func lines(of object: ObjectMetadata) -> String {

@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Settings
@@ -31,9 +32,11 @@ enum TeamCommand {
         },
         Verb("members", "TEAM [--json]") { call in
             let members = try await call.drives().team(call.operands[0]).members
-            let lines = members.map { MemberLine(user: $0.user, role: $0.role) }
+            let line = { (member: TeamDocument.Member) in
+                ["user": member.username, "role": member.role]
+            }
             try ExitStatus.check(
-                ListedRows.write(lines, call.options, json: \.self) { [$0.user, $0.role] })
+                ListedRows.write(members, call.options, json: line) { [$0.username, $0.role] })
         },
         Verb(
             "add", "TEAM USER [--role viewer|uploader|editor|manager]",
@@ -80,26 +83,15 @@ enum TeamCommand {
 
     // MARK: - Lists
 
-    private struct Line: Encodable {
-        let team: String
-        let displayName: String
-        let created: String
-        let members: Int
+    private static func line(_ team: TeamDocument) -> JSONLine.Object {
+        [
+            "team": team.name, "displayName": team.displayName, "created": team.createdAt,
+            "members": team.members.count,
+        ]
     }
 
-    private struct MemberLine: Encodable {
-        let user: String
-        let role: String
-    }
-
-    private static func line(_ team: TeamDetails) -> Line {
-        Line(
-            team: team.name, displayName: team.displayName, created: team.created,
-            members: team.members.count)
-    }
-
-    private static func cells(_ team: TeamDetails) -> [String] {
+    private static func cells(_ team: TeamDocument) -> [String] {
         let title = team.displayName == team.name ? "" : " (\(team.displayName))"
-        return [team.name + title, team.members.map(\.user).joined(separator: ", ")]
+        return [team.name + title, team.members.map(\.username).joined(separator: ", ")]
     }
 }

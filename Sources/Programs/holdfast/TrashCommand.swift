@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Settings
@@ -45,15 +46,6 @@ enum TrashCommand {
         },
     ]
 
-    private struct Line: Encodable {
-        let id: String
-        let path: String
-        let isFolder: Bool
-        let sizeBytes: UInt64
-        let deleted: String
-        let deletedBy: String
-    }
-
     private static func list(_ call: Invocation) async throws {
         let (text, drives) = (call.operands.first, try await call.drives())
         var path: DrivePath?
@@ -80,16 +72,17 @@ enum TrashCommand {
         try ExitStatus.check(status)
     }
 
-    private static func line(_ item: TrashedFile) -> Line {
-        Line(
-            id: item.file.id, path: item.file.path, isFolder: item.file.isFolder,
-            sizeBytes: item.file.sizeBytes, deleted: item.deleted, deletedBy: item.deletedBy)
+    private static func line(_ item: FileDocument) -> JSONLine.Object {
+        [
+            "id": item.id, "path": item.path, "isFolder": item.isFolder,
+            "sizeBytes": item.sizeBytes, "deleted": item[.deletedAt], "deletedBy": item[.deletedBy],
+        ]
     }
 
-    private static func cells(_ item: TrashedFile) -> [String] {
+    private static func cells(_ item: FileDocument) -> [String] {
         [
-            ListTime.text(item.deleted), item.deletedBy, "\(item.file.sizeBytes)", item.file.id,
-            item.file.path + (item.file.isFolder ? "/" : ""),
+            ListTime.text(item[.deletedAt] ?? ""), item[.deletedBy] ?? "", "\(item.sizeBytes)",
+            item.id, item.path + (item.isFolder ? "/" : ""),
         ]
     }
 

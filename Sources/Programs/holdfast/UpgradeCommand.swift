@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Node
 import Settings
@@ -32,5 +33,4 @@ enum UpgradeCommand {
             OutputLine.write("cluster version: \(try await call.cluster().confirmUpgrade())")
         }
     ]
-
 }

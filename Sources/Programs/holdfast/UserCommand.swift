@@ -209,33 +209,15 @@ enum UserCommand {
 
     // MARK: - Output
 
-    private struct Line: Encodable {
-        let name: String
-        let displayName: String
-        let email: String
-        let administrator: Bool
-        let disabled: Bool
-        let mayCreateBuckets: Bool
-        let emailConfirmed: Bool
-        let twoFactor: Bool
-        let usedBytes: UInt64
-        let quotaBytes: UInt64?
-        let lastSignIn: String?
-
-        init(_ listed: ListedUser) {
-            let user = listed.user
-            self.emailConfirmed = user.isEmailConfirmed
-            self.twoFactor = listed.hasTwoFactor
-            self.usedBytes = listed.usedBytes
-            self.quotaBytes = listed.quotaBytes
-            self.lastSignIn = user.lastSignIn.map { ISOTime.text($0) }
-            self.name = user.name.text
-            self.displayName = user.displayName
-            self.email = user.email
-            self.administrator = user.isAdministrator
-            self.disabled = user.isDisabled
-            self.mayCreateBuckets = user.mayCreateBuckets
-        }
+    private static func line(of listed: ListedUser) -> JSONLine.Object {
+        let user = listed.user
+        return [
+            "name": user.name.text, "displayName": user.displayName, "email": user.email,
+            "administrator": user.isAdministrator, "disabled": user.isDisabled,
+            "mayCreateBuckets": user.mayCreateBuckets, "emailConfirmed": user.isEmailConfirmed,
+            "twoFactor": listed.hasTwoFactor, "usedBytes": listed.usedBytes,
+            "quotaBytes": listed.quotaBytes, "lastSignIn": user.lastSignIn.map { ISOTime.text($0) },
+        ]
     }
 
     private static func list(_ call: Invocation) async throws {
@@ -244,7 +226,7 @@ enum UserCommand {
         }
         let header = ["NAME", "USED", "LAST SIGN-IN", "FLAGS", "DISPLAY NAME", "EMAIL"]
         try ExitStatus.check(
-            ListedRows.write(users, call.options, header: header, json: Line.init, cells: Self.row))
+            ListedRows.write(users, call.options, header: header, json: Self.line, cells: Self.row))
     }
 
     private static func row(of listed: ListedUser) -> [String] {

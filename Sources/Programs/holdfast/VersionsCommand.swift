@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Settings
@@ -54,7 +55,7 @@ enum VersionsCommand {
     private static let days = 1...36_500
 
     private enum Target {
-        case inDrive(DriveFile, DriveClient)
+        case inDrive(FileDocument, DriveClient)
         case inBucket(RemotePath, FileClient)
     }
 
@@ -162,22 +163,13 @@ enum VersionsCommand {
         return Terminal.write(lines.joined(), to: .output)
     }
 
-    private struct Line: Encodable {
-        let key: String
-        let version: String
-        let isLatest: Bool
-        let isDeleted: Bool
-        let sizeBytes: UInt64?
-        let lastModified: String
-    }
-
     private static func json(_ version: RemoteVersion) -> String {
-        JSONLine.text(
-            Line(
-                key: version.key, version: version.version, isLatest: version.isLatest,
-                isDeleted: version.isDeleted,
-                sizeBytes: version.isDeleted ? nil : version.sizeBytes,
-                lastModified: version.lastModified))
+        JSONLine.object([
+            "key": version.key, "version": version.version, "isLatest": version.isLatest,
+            "isDeleted": version.isDeleted,
+            "sizeBytes": version.isDeleted ? nil : version.sizeBytes,
+            "lastModified": version.lastModified,
+        ])
     }
 
     private static let sizeColumns = 12

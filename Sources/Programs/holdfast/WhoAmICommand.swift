@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Settings
@@ -20,17 +21,24 @@ enum WhoAmICommand {
         run: { options, environment in
             let (client, drives) = try await ClientCommand.signedIn(
                 options, environment, for: "whoami")
-            let account = try await Account(drives)
-            let quota = account.quotaBytes.map { " of \(TransferText.size($0))" } ?? ""
+            let account = try await drives.account()
+            let (user, drive) = (account.user, account.drive)
+            let usedBytes = drive.map { $0.fileBytes &+ $0.uploadBytes &+ $0.bucketBytes } ?? 0
+            let quota = drive?.quotaBytes.map { " of \(TransferText.size($0))" } ?? ""
             let rows = [
-                ["user", account.user + (account.isAdministrator ? " (administrator)" : "")],
-                ["name", account.name], ["email", account.email],
+                ["user", user.username + (user.administrator ? " (administrator)" : "")],
+                ["name", user.displayName], ["email", user.email],
                 ["server", client.options.edges.map(\.description).joined(separator: ", ")],
-                ["used", TransferText.size(account.usedBytes) + quota],
+                ["used", TransferText.size(usedBytes) + quota],
+            ]
+            let line: JSONLine.Object = [
+                "user": user.username, "name": user.displayName, "email": user.email,
+                "isAdministrator": user.administrator, "usedBytes": usedBytes,
+                "quotaBytes": drive?.quotaBytes,
             ]
             let text =
                 options.flag("json")
-                ? JSONLine.text(account) : ListedRows.text(rows.filter { !$0[1].isEmpty })
+                ? JSONLine.text(line) : ListedRows.text(rows.filter { !$0[1].isEmpty })
             return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
         })
 }

@@ -18,15 +18,79 @@ extension FuzzTarget {
         """
     private static let page = """
         {"files":[\(Self.file)],"interrupted":["d:4"],"indexing":[],"unavailable":["e"],\
-        "digest":"00ff","folder":{"change":"3"},"next_cursor":null}
+        "digest":"00ff","folder":\(Self.folder),"change":"3","total":1,"next_cursor":null}
         """
     private static let feed = """
         {"life":"l","cursor":"c","time":\(Self.time),"folder":\(Self.folder),"reset":false,\
-        "changes":[{"file":\(Self.file)},{"kind":"left","id":"d:5"}],"has_more":false}
+        "changes":[{"kind":"changed","file":\(Self.file)},{"kind":"left","id":"d:5"}],\
+        "role":"editor","has_more":false}
         """
-    private static let problem = #"{"type":"/errors/no-such-file","status":404,"detail":"x"}"#
-    private static let drives = #"{"drives":[{"name":"ada"},{"name":"d","role":"editor"}]}"#
-    private static let versions = #"{"versions":[{"version_id":"w","size":1,"content_hash":"00"}]}"#
+    private static let problem = """
+        {"type":"/errors/no-such-file","title":"t","status":404,"detail":"x","request_id":"r"}
+        """
+    private static let drive = """
+        {"name":"d","id":"d:1","role":"editor","quota_bytes":null,"file_bytes":1,"version_bytes":0,\
+        "trash_bytes":0,"upload_bytes":"2","bucket_bytes":0,"files":1,"folders":0,"change":"3"}
+        """
+    private static let account = """
+        {"username":"ada","display_name":"","email":"","email_confirmed":false,"disabled":false,\
+        "administrator":true,"may_create_buckets":true,"created_at":"t","needs_two_factor":false,\
+        "drive":\(Self.drive)}
+        """
+    private static let versions = """
+        {"versions":[{"version_id":"w","size":1,"content_hash":"00","uploaded_by":"ada",\
+        "uploaded_at":"t","replaced_at":"t"}]}
+        """
+    private static let teams = """
+        {"teams":[{"name":"t","display_name":"T","created_at":"t",\
+        "members":[{"username":"ada","display_name":"","role":"editor"}]}]}
+        """
+    private static let shares = """
+        {"shares":[{"file":\(Self.file),"shared_by":"ada","team":null,"shared_at":"t",\
+        "state":"accepted"}]}
+        """
+    private static let grants = """
+        {"grants":[{"username":"ada","display_name":null,"role":"editor","granted_by":"ada",\
+        "granted_at":"t","expires_at":null,"through":\(Self.file)}],"links":[]}
+        """
+    private static let audit = """
+        {"entries":[{"time":"t","action":"a","username":"u","name":"n","description":"d","count":2,\
+        "changes":[],"details":{"a":"b"},"file_id":null,"address":"a","session":"s"}],\
+        "next_cursor":null}
+        """
+    private static let linkList = """
+        {"links":[{"id":"k","label":"","title":"","created_by":"ada","created_at":"t",\
+        "expires_at":null,"password":false,"role":"viewer","max_downloads":2,"status":"active",\
+        "downloads":1,"detail":null}]}
+        """
+    private static let rewind = """
+        {"changes":[{"action":"move","id":"d:2","path":"a","past_path":"b"}],"total":1,\
+        "counts":{"move":1},"may_evict_history":false,"next_cursor":null}
+        """
+    private static let job = """
+        {"id":"j","status":"running","kind":"rewind","undo_to":"t","name":"d","source_id":"d:1",\
+        "parent_id":"d:1","file_id":null,"detail":null,"items":0,"total_items":1,"bytes":0,\
+        "total_bytes":1,"created_at":"t","updated_at":"t"}
+        """
+    private static let mounts = """
+        {"mounts":[{"name":"d (ada)","id":"d:1","origin":"share"}],"revoked":["d:3"],\
+        "hidden":["f:1"],"own_drive":"g"}
+        """
+    private static let downloadURLs = """
+        {"files":[{"url":"http://h/f/a","origin_url":"u","expires_at":"t","id":"d:2","size":1,\
+        "version_id":"v","executable":false,"content_hash":null,"sha256":null}]}
+        """
+    private static let upload = """
+        {"id":"u","username":"ada","file_id":"d:2","name":"a","parent_id":"d:1","size":1,\
+        "chunk_size":4194304,"chunk_count":1,"received":0,"status":"uploading","created_at":"t",\
+        "modified_at":null,"missing":[[1,1]],"file":null}
+        """
+    private static let blocks = """
+        {"version_id":"v","size":1,"blocks":"\(Base64.encode(Self.hashes.blocks[0]))",\
+        "next_offset":null}
+        """
+    private static let drives = #"{"drives":[\#(Self.drive),\#(Self.drive)]}"#
+    private static let fetched = #"{"version_id":"v","size":1,"length":1}\#na"#
     private static let path: RemotePath = {
         var path = RemotePath(bucket: "d", key: "a")
         path.home = .sharedDrive
@@ -37,27 +101,20 @@ extension FuzzTarget {
     static let responses = Self.accountResponses + Self.fileResponses + Self.syncResponses
 
     private static let accountResponses: [FuzzTarget] = [
-        ScriptedEdge.target("sign-in", #"{"token":"t","user":{"username":"ada"}}"#) {
+        ScriptedEdge.target("sign-in", #"{"token":"t","id":"s","user":{"username":"ada"}}"#) {
             try await SignIn.session(
                 for: "ada", password: "p", label: "l", at: [ScriptedEdge.address], $0.environment,
                 loop: $0.loop, security: nil)
         },
-        ScriptedEdge.target(
-            "account", #"{"username":"ada","drive":{"file_bytes":1,"upload_bytes":"2"}}"#
-        ) { try await Account($0.drives) },
-        ScriptedEdge.target(
-            "teams", #"{"teams":[{"name":"t","members":[{"username":"ada","role":"editor"}]}]}"#
-        ) { try await $0.drives.teams() },
-        ScriptedEdge.target(
-            "shares", Self.drives, #"{"shares":[{"file":\#(Self.file),"state":"accepted"}]}"#
-        ) { try await $0.drives.sharedItems() },
-        ScriptedEdge.target(
-            "grants", #"{"grants":[{"username":"ada","role":"editor","through":\#(Self.file)}]}"#
-        ) { try await $0.drives.sharedByMe() },
-        ScriptedEdge.target(
-            "audit",
-            #"{"entries":[{"time":"t","action":"a","username":"u","count":2,"details":{"a":"b"}}]}"#
-        ) { try await $0.drives.audit(of: nil) { _ in true } },
+        ScriptedEdge.target("account", Self.account) { try await $0.drives.account() },
+        ScriptedEdge.target("teams", Self.teams) { try await $0.drives.teams() },
+        ScriptedEdge.target("shares", Self.drives, Self.shares) {
+            try await $0.drives.sharedItems()
+        },
+        ScriptedEdge.target("grants", Self.grants) { try await $0.drives.sharedByMe() },
+        ScriptedEdge.target("audit", Self.audit) {
+            try await $0.drives.audit(of: nil) { _ in true }
+        },
         ScriptedEdge.target("signed-link", #"{"path":"/f/d/a","expires":\#(Self.time)}"#) {
             try await $0.client.links.create(LinkTerms(Self.path, expiresInSeconds: 1))
         },
@@ -72,7 +129,7 @@ extension FuzzTarget {
                 _ in true
             }
         },
-        ScriptedEdge.target("hashes", #"{"id":"d:1","children":\#(Self.page)}"#) {
+        ScriptedEdge.target("hashes", #"{"id":"d:1","kind":"folder","children":\#(Self.page)}"#) {
             try await $0.drives.hashes(inFolder: "d")
         },
         ScriptedEdge.target("search", Self.page) {
@@ -92,20 +149,21 @@ extension FuzzTarget {
             #"{"locks":[{"id":"k","file_id":"d:2","locked_by":"ada","expires_at":"t"}]}"#
         ) { try await $0.drives.locks(of: $0.drives.existing("d/a")) },
         ScriptedEdge.target(
-            "links", Self.file, #"{"links":[{"id":"k","downloads":1,"max_downloads":2}]}"#,
-            #"{"path":"/s/k"}"#
+            "links", Self.file, Self.linkList,
+            #"{"id":"k","url":"u","path":"/s/k"}"#
         ) { try await $0.drives.url(ofLink: "k", to: $0.drives.existing("d/a")) },
         ScriptedEdge.target(
-            "rewind", Self.folder, #"{"activity":[{"first_at":"t","changes":2}]}"#,
-            #"{"changes":[{"action":"move","path":"a","past_path":"b"}],"total":1}"#,
-            #"202 {"undo_to":"t","id":"j","status":"running"}"#, #"{"id":"j","status":"finished"}"#
+            "rewind", Self.folder,
+            #"{"earliest":"t","activity":[{"last_at":"t","first_at":"t","changes":2}]}"#,
+            Self.rewind,
+            "202 " + Self.job, Self.job.replacing("running", with: "finished")
         ) {
             let rewind = RewindClient(try await $0.drives.existing("d"), $0.drives)
             _ = try await rewind.activity()
             _ = try await rewind.preview(to: "t")
             return try await rewind.rewind(to: "t") { _ in }
         },
-        ScriptedEdge.target("get", Self.folder, Self.page, "{\"length\":1}\na") {
+        ScriptedEdge.target("get", Self.folder, Self.page, Self.fetched) {
             try await $0.client.get(
                 Self.path.with(key: ""), into: "/local", progress: TransferProgress()
             ) { _ in }
@@ -116,13 +174,12 @@ extension FuzzTarget {
     ]
 
     private static let syncResponses: [FuzzTarget] = [
-        ScriptedEdge.target(
-            "mount", #"{"mounts":[{"name":"d (ada)","id":"d:1"}]}"#, Self.folder, Self.feed
-        ) { try await RemoteFolder.open("d (ada)", createsMissing: false, client: $0.client) },
-        ScriptedEdge.target(
-            "revocation", "404 " + Self.problem,
-            #"{"revoked":["d:3"],"mounts":[{"id":"e:1"}],"hidden":["f:1"],"own_drive":"g"}"#
-        ) { try await $0.folder.isRevoked() },
+        ScriptedEdge.target("mount", Self.mounts, Self.folder, Self.feed) {
+            try await RemoteFolder.open("d (ada)", createsMissing: false, client: $0.client)
+        },
+        ScriptedEdge.target("revocation", "404 " + Self.problem, Self.mounts) {
+            try await $0.folder.isRevoked()
+        },
         ScriptedEdge.target("fence", #"{"token":"t"}"#) { try await $0.folder.fence(writer: 1) },
         ScriptedEdge.target("changes", Self.feed) {
             try await $0.folder.changes(since: "b") { _ in false }
@@ -147,16 +204,13 @@ extension FuzzTarget {
         ScriptedEdge.target(
             "batch", #"{"results":[{"file":\#(Self.file)},{"problem":\#(Self.problem)}]}"#
         ) { try await $0.folder.apply([2, 3].map { .setExecutable($0, version: "v", true) }) },
-        ScriptedEdge.target(
-            "fetch", Self.drives, #"{"files":[{"url":"http://h/f/a","size":1}]}"#,
-            "{\"length\":1}\na"
-        ) {
+        ScriptedEdge.target("fetch", Self.drives, Self.downloadURLs, Self.fetched) {
             // The first response names the cache node.
             _ = try await $0.drives.names()
             return try await $0.folder.fetch([(2, "v", 64 << 10)])
         },
         ScriptedEdge.target(
-            "upload", #"{"id":"u","chunk_size":4194304,"missing":[[1,1]]}"#, #"{"file":null}"#,
+            "upload", Self.upload, #"{"status":"uploaded","file":null}"#,
             Self.file
         ) { user in
             try await user.withFile(Self.content) {
@@ -166,8 +220,8 @@ extension FuzzTarget {
             }
         },
         ScriptedEdge.target(
-            "download", #"{"size":1,"blocks":"\#(Base64.encode(Self.hashes.blocks[0]))"}"#,
-            #"{"files":[{"problem":\#(Self.problem)}]}"#, "{\"length\":1}\na"
+            "download", Self.blocks,
+            #"{"files":[{"problem":\#(Self.problem)}]}"#, Self.fetched
         ) { user in
             try await user.withFile([]) {
                 try await user.folder.download(2, version: "v", into: $0, base: nil)

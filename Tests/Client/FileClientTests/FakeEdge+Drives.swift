@@ -1,3 +1,4 @@
+import APIDocuments
 import Cryptography
 import Formats
 import HTTPSyntax
@@ -24,7 +25,7 @@ extension FakeEdge {
         case (.put, "content"):
             let body = try await exchange.collectBody(limit: 1 << 28)
             self.store.set(Self.drive, Self.key(rest), body)
-            try await self.answer(["content_hash": Self.hash(body)], exchange)
+            try await self.answer(self.describe(Self.key(rest)) ?? .null, exchange)
         case (.post, "batch"): try await self.storeBatch(exchange)
         case (.post, "fetch"): try await self.fetch(exchange)
         default: try await exchange.respond(OutgoingResponse(.methodNotAllowed))
@@ -65,8 +66,15 @@ extension FakeEdge {
         try await exchange.respond(OutgoingResponse(.ok), body: document.bytes)
     }
 
+    private static func problem(_ status: Int, _ code: String) -> JSONValue {
+        ProblemDocument(
+            type: "https://x/\(code)", title: "", status: status, detail: "There is none",
+            requestID: ""
+        ).json
+    }
+
     private func refuseFile(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
-        let problem: JSONValue = ["type": "https://x/no-such-file", "detail": "There is none"]
+        let problem = Self.problem(404, "no-such-file")
         try await exchange.respond(OutgoingResponse(.notFound), body: problem.bytes)
     }
 
@@ -116,7 +124,8 @@ extension FakeEdge {
         try await self.answer(
             [
                 "files": .array(page.compactMap { self.describe(prefix + $0) }),
-                "next_cursor": next.map { .text($0) } ?? .null,
+                "folder": self.describe(folder) ?? .null, "interrupted": [],
+                "next_cursor": next.json,
             ], exchange)
     }
 
@@ -134,9 +143,9 @@ extension FakeEdge {
             let content = Array(rest.prefix(change["size"]?.integer(as: Int.self) ?? 0))
             rest.removeFirst(content.count)
             let key = Self.key(change["path"]?.text ?? "")
-            guard !key.hasSuffix("odd") else { return ["problem": ["status": .integer(409)]] }
+            guard !key.hasSuffix("odd") else { return ["problem": Self.problem(409, "odd")] }
             self.store.set(Self.drive, key, content)
-            return ["file": ["content_hash": Self.hash(content)]]
+            return ["file": self.describe(key) ?? .null]
         }
         try await self.answer(["results": .array(results)], exchange)
     }
@@ -151,7 +160,8 @@ extension FakeEdge {
         for (place, file) in files.enumerated() {
             var content = self.store.content(Self.drive, Self.key(file["id"]?.text ?? "")) ?? []
             if case .corrupt = trouble, place == 1 { content[0] ^= 1 }
-            body += (["length": .integer(content.count)] as JSONValue).line + content
+            let size = UInt64(content.count)
+            body += FetchedDocument(versionID: "v", size: size, length: size).json.line + content
         }
         try exchange.start(OutgoingResponse(.ok), length: nil)
         if case .cutAfter(let count) = trouble {

@@ -1,3 +1,4 @@
+import APIDocuments
 import Delta
 import Formats
 import HTTPSyntax
@@ -32,7 +33,7 @@ struct BlockUpload: Sendable {
         /// The zero-based indices of the chunks that the cluster lacks, in ascending order.
         let missing: [Int]
         /// The stored file, if no chunk was needed.
-        let file: JSONValue?
+        let file: FileDocument?
     }
 
     /// Returns the API's description of the stored file. After a lost response, that can be a
@@ -41,7 +42,7 @@ struct BlockUpload: Sendable {
     /// - Parameter destination: The members of `POST /v1/uploads` that give the file's place,
     ///   attributes and conditions.
     /// - Throws: `.changedWhileSent` if the file doesn't match `hashes`.
-    func run(to destination: [JSONValue.Member]) async throws(FileClientError) -> JSONValue {
+    func run(to destination: [JSONValue.Member]) async throws(FileClientError) -> FileDocument {
         let upload = try await self.open(destination)
         let missingBytes = upload.missing.reduce(0) { $0 + upload.chunks.range($1).count }
         self.tally.finished(keptBytes: self.hashes.sizeBytes - UInt64(missingBytes))
@@ -82,36 +83,30 @@ struct BlockUpload: Sendable {
         }
         let response = try await self.client.objects.drives.send(
             .post, ["uploads"], .object(destination + members), about: self.subject)
-        guard let upload = JSONValue(response.body).flatMap({ Self.opened($0, sizeBytes: size) })
+        guard let upload = Self.opened(try response.decode(), sizeBytes: size)
         else { throw .malformedResponse(subject: self.subject) }
         return upload
     }
 
-    private static func opened(_ document: JSONValue, sizeBytes: UInt64) -> Opened? {
-        guard let id = document["id"]?.text, case .array(let ranges)? = document["missing"],
-            let chunkBytes = document["chunk_size"].flatMap(DriveFile.size),
-            (1...UInt64(Int64.max)).contains(chunkBytes),
+    private static func opened(_ document: UploadProgressDocument, sizeBytes: UInt64) -> Opened? {
+        let chunkBytes = document.upload.chunkSize
+        guard (1...UInt64(Int64.max)).contains(chunkBytes),
             chunkBytes.isMultiple(of: BlockHashes.blockBytes)
         else { return nil }
         let chunks = PartPlan(sizeBytes: sizeBytes, partBytes: chunkBytes)
         var missing: [Int] = []
-        for range in ranges {
+        for pair in document.missing {
             // An empty file has one chunk.
-            guard case .array(let pair) = range, pair.count == 2,
-                let first = pair[0].integer(as: Int.self), let last = pair[1].integer(as: Int.self),
+            guard pair.count == 2, let first = pair.first, let last = pair.last,
                 first > (missing.last ?? -1) + 1, first <= last, last <= max(1, chunks.partCount)
             else { return nil }
             missing += first - 1..<last
         }
-        return Opened(id: id, chunks: chunks, missing: missing, file: Self.file(in: document))
-    }
-
-    private static func file(in document: JSONValue?) -> JSONValue? {
-        document?["file"].flatMap { $0 == .null ? nil : $0 }
+        return Opened(id: document.upload.id, chunks: chunks, missing: missing, file: document.file)
     }
 
     /// Sends the missing chunks, and returns the file.
-    private func complete(_ upload: Opened) async throws(FileClientError) -> JSONValue {
+    private func complete(_ upload: Opened) async throws(FileClientError) -> FileDocument {
         if let file = upload.file { return file }
         let copies = try await self.copies(for: upload)
         let files = try await self.client.inSlots(upload.missing) {
@@ -121,10 +116,7 @@ struct BlockUpload: Sendable {
         for case let file? in files { return file }
         let response = try await self.client.objects.drives.send(
             .post, ["uploads", upload.id, "complete"], about: self.subject)
-        guard let file = JSONValue(response.body) else {
-            throw .malformedResponse(subject: self.subject)
-        }
-        return file
+        return try response.decode()
     }
 
     /// Returns the parts of the missing chunks that the base has.
@@ -157,7 +149,7 @@ struct BlockUpload: Sendable {
     /// Sends a chunk, as a patch if the base has some of it. Returns the file if it is complete.
     private func send(
         _ chunk: Int, of upload: Opened, _ copies: CopyList
-    ) async throws(FileClientError) -> JSONValue? {
+    ) async throws(FileClientError) -> FileDocument? {
         let range = upload.chunks.range(chunk)
         let expected = BlockHashes(
             sizeBytes: UInt64(range.count),
@@ -201,7 +193,7 @@ struct BlockUpload: Sendable {
     private func send(
         _ request: EdgeRequest, patching range: Range<UInt64>, _ copies: CopyList,
         _ check: ContentCheck
-    ) async throws(FileClientError) -> JSONValue? {
+    ) async throws(FileClientError) -> FileDocument? {
         let patch = try await self.client.environment.onDisk { () throws(FileError) -> [UInt8]? in
             let bytes = try self.file.read(range.count, at: range.lowerBound)
             guard bytes.count == range.count, check.updated(with: bytes).mismatch == nil else {
@@ -220,11 +212,11 @@ struct BlockUpload: Sendable {
 
     private func send(
         _ request: EdgeRequest, bodyBytes: UInt64, body: () -> RequestBody
-    ) async throws(FileClientError) -> JSONValue? {
+    ) async throws(FileClientError) -> FileDocument? {
         do throws(FileClientError) {
             let response = try await self.client.edges.fetch(
                 request, bodyBytes: bodyBytes, body: body)
-            return Self.file(in: JSONValue(response.body))
+            return try response.decode(StoredChunkDocument.self).file
         } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
             throw .sessionExpired
         }

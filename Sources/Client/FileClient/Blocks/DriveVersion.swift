@@ -1,3 +1,4 @@
+import APIDocuments
 import Delta
 import Formats
 import HTTPSyntax
@@ -25,9 +26,9 @@ struct DriveVersion: Sendable {
     func hashes() async throws(FileClientError) -> BlockHashes {
         var blocks: [[UInt8]] = []
         while true {
-            let page = JSONValue(try await self.sums(from: blocks.count))
-            guard let size = page?["size"].flatMap(DriveFile.size), size <= Int64.max,
-                let bytes = page?["blocks"]?.text.flatMap({ Base64.decode($0) }),
+            let page: BlockHashesDocument = try await self.sums(from: blocks.count).decode()
+            guard case let size = page.size, size <= Int64.max,
+                let bytes = Base64.decode(page.blocks),
                 bytes.count.isMultiple(of: 32)
             else { throw .malformedResponse(subject: self.subject) }
             blocks += stride(from: 0, to: bytes.count, by: 32).map { Array(bytes[$0..<$0 + 32]) }
@@ -44,10 +45,10 @@ struct DriveVersion: Sendable {
         of blocks: Range<Int>, pieceBytes: Int
     ) async throws(FileClientError) -> [PieceIndex.Piece] {
         let length = UInt64(blocks.count) * BlockHashes.blockBytes
-        let body = try await self.sums(
+        let response = try await self.sums(
             from: blocks.lowerBound, [("length", "\(length)"), ("piece_size", "\(pieceBytes)")])
         let sums: [PieceSum]
-        do throws(FormatError) { sums = try PieceSum.decode(body) } catch {
+        do throws(FormatError) { sums = try PieceSum.decode(response.body) } catch {
             throw .malformedResponse(subject: self.subject)
         }
         let start = UInt64(blocks.lowerBound) * BlockHashes.blockBytes
@@ -58,13 +59,12 @@ struct DriveVersion: Sendable {
 
     private func sums(
         from block: Int, _ query: [(String, String)] = []
-    ) async throws(FileClientError) -> [UInt8] {
+    ) async throws(FileClientError) -> EdgeResponse {
         let offset = UInt64(block) * BlockHashes.blockBytes
         return try await self.client.objects.drives.send(
             .get, ["files", self.file, "sums"],
             query: [("version_id", self.version), ("offset", "\(offset)")] + query,
-            about: self.subject
-        ).body
+            about: self.subject)
     }
 
     /// Streams byte ranges of a version, and resumes after a broken connection.
@@ -112,7 +112,7 @@ struct DriveVersion: Sendable {
 
 extension DriveVersion {
     /// Returns a file's current version, or `nil` for a folder.
-    init?(_ file: DriveFile, _ client: FileClient) {
+    init?(_ file: FileDocument, _ client: FileClient) {
         guard let version = file.version else { return nil }
         self.init(client: client, file: file.id, version: version, subject: file.path)
     }

@@ -1,3 +1,4 @@
+import APIDocuments
 import HTTPSyntax
 import Primitives
 
@@ -62,5 +63,4 @@ package struct CacheWarming: Sendable {
             progress.moved(Int(end - start))
         }
     }
-
 }

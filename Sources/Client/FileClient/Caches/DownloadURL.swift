@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import IORuntime
@@ -12,14 +13,12 @@ struct DownloadURL: Sendable {
     /// See `BlockHashes.contentHash`. It is `nil` if the drive hasn't recorded it.
     let contentHash: [UInt8]?
 
-    private init?(_ value: JSONValue) {
-        guard let url = value["url"]?.text, let size = value["size"].flatMap(DriveFile.size),
-            case let parts = url.splitBytes(separator: "/", maxSplits: 2),
-            parts.count == 3
-        else { return nil }
+    private init(_ signed: DownloadURLsDocument.Signed, subject: String) throws(FileClientError) {
+        let parts = signed.url.splitBytes(separator: "/", maxSplits: 2)
+        guard parts.count == 3 else { throw .malformedResponse(subject: subject) }
         self.target = "/\(parts[2])"
-        self.sizeBytes = size
-        self.contentHash = value["content_hash"]?.text.flatMap { Hex.decode($0) }
+        self.sizeBytes = signed.content.size
+        self.contentHash = signed.content.contentHash.flatMap { Hex.decode($0) }
     }
 
     /// Requests URLs for 1 to 1,000 versions in one drive, in order.
@@ -34,21 +33,21 @@ struct DownloadURL: Sendable {
         request.acceptsCompression = true
         request.triesEachEdgeOnce = !retries
         let document: JSONValue = [
-            "life": first.life.map { .text($0) } ?? .null,
+            "life": first.life.json,
             "files": .array(
                 versions.map { ["id": .text($0.file), "version_id": .text($0.version)] }),
         ]
         let response = try await first.client.edges.fetch(request, body: document.bytes)
-        let results: [Result<DownloadURL, EdgeRefusal>] = try DriveClient.list(
-            "files", in: response, about: first.subject
-        ) { value in
-            if let problem = value["problem"] { return .failure(EdgeRefusal(problem: problem)) }
-            return DownloadURL(value).map { .success($0) }
-        }
-        guard results.count == versions.count else {
+        let files = try response.decode(DownloadURLsDocument.self).files
+        guard files.count == versions.count else {
             throw .malformedResponse(subject: first.subject)
         }
-        return results
+        return try files.map { (file) throws(FileClientError) in
+            switch file {
+            case .success(let signed): .success(try DownloadURL(signed, subject: first.subject))
+            case .failure(let problem): .failure(EdgeRefusal(problem))
+            }
+        }
     }
 
     /// Returns URLs for the client's cache node, with `nil` for versions that should come from an

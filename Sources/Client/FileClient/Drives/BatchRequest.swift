@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import HTTPTransport
@@ -27,11 +28,9 @@ struct BatchRequest: Sendable {
     /// - Parameter life: See `RemoteFolder.life`.
     func send(
         life: String? = nil, about subject: String, through edges: EdgeClient
-    ) async throws(FileClientError) -> [Result<JSONValue?, EdgeRefusal>] {
+    ) async throws(FileClientError) -> [Result<FileDocument?, EdgeRefusal>] {
         guard !self.changes.isEmpty else { return [] }
-        let document: JSONValue = [
-            "life": life.map { .text($0) } ?? .null, "changes": .array(self.changes),
-        ]
+        let document: JSONValue = ["life": life.json, "changes": .array(self.changes)]
         var body = document.line
         body.reserveCapacity(self.contents.reduce(body.count) { $0 + $1.count })
         for content in self.contents { body += content }
@@ -47,11 +46,10 @@ struct BatchRequest: Sendable {
         } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
             throw .sessionExpired
         }
-        guard case .array(let results)? = JSONValue(response.body)?["results"],
-            results.count == self.changes.count
-        else { throw .malformedResponse(subject: subject) }
-        return results.map { result in
-            result["problem"].map { .failure(EdgeRefusal(problem: $0)) } ?? .success(result["file"])
+        let results = try response.decode(BatchDocument.self).results
+        guard results.count == self.changes.count else {
+            throw .malformedResponse(subject: subject)
         }
+        return results.map { $0.result.map { $0.file } }
     }
 }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import Primitives
@@ -17,7 +18,7 @@ extension DriveClient {
     }
 
     /// Copies a file, or a folder recursively. A file at the target path is replaced.
-    package func copy(_ file: DriveFile, to path: String) async throws(FileClientError) {
+    package func copy(_ file: FileDocument, to path: String) async throws(FileClientError) {
         if file.isFolder || DrivePath(path).drive != DrivePath(file.id).drive {
             try await self.createFolder(DrivePath(path).parent)
             do throws(FileClientError) {
@@ -38,7 +39,7 @@ extension DriveClient {
     ///
     /// Within a drive the item keeps its ID, versions and shares. A move to another drive copies
     /// the item and then moves the original to the trash.
-    package func move(_ file: DriveFile, to path: String) async throws(FileClientError) {
+    package func move(_ file: FileDocument, to path: String) async throws(FileClientError) {
         if DrivePath(path).drive != DrivePath(file.id).drive {
             try await self.createFolder(DrivePath(path).parent)
             do throws(FileClientError) {
@@ -64,22 +65,19 @@ extension DriveClient {
         _ response: EdgeResponse, about subject: String
     ) async throws(FileClientError) {
         guard response.head.status == .accepted else { return }
-        var job = JSONValue(response.body)
+        var job = try response.decode(JobDocument.self)
         var pause = Self.firstPause
-        while true {
-            guard let id = job?["id"]?.text, let status = job?["status"]?.text else {
-                throw .malformedResponse(subject: subject)
-            }
-            if status == "finished" { return }
-            guard status == "running" else {
-                let detail = job?["detail"]?.text ?? "the job did not finish"
+        while job.status != "finished" {
+            guard job.status == "running" else {
+                let detail = job.detail ?? "the job did not finish"
                 throw .refused(
-                    EdgeRefusal(status: Status.conflict.rawValue, code: status, message: detail),
+                    EdgeRefusal(
+                        status: Status.conflict.rawValue, code: job.status, message: detail),
                     subject: subject)
             }
             try await self.edges.pause(pause)
             pause = min(pause * 2, Self.maxPause)
-            job = JSONValue(try await self.send(.get, ["jobs", id], about: subject).body)
+            job = try await self.get(["jobs", job.id], about: subject)
         }
     }
 }

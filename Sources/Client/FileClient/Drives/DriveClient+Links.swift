@@ -1,39 +1,6 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
-
-/// A public link to a file or folder in a drive.
-package struct SharedLink: Equatable, Sendable {
-    package let id: String
-    /// The label that its creator chose.
-    package let label: String
-    package let createdBy: String
-    /// The creation time, as formatted by the edge.
-    package let created: String
-    /// The expiry time, or `nil` if the link never expires.
-    package let expires: String?
-    package let hasPassword: Bool
-    /// Either `viewer`, or `uploader` for a file request.
-    package let role: String
-    package let downloads: Int
-    /// The download limit, or `nil` if there is none.
-    package let maxDownloads: Int?
-    /// The reason why the link doesn't work, or `nil` if it is active.
-    package let problem: String?
-
-    init?(_ value: JSONValue) {
-        guard let id = value["id"]?.text else { return nil }
-        self.id = id
-        self.label = value["label"]?.text ?? ""
-        self.createdBy = value["created_by"]?.text ?? ""
-        self.created = value["created_at"]?.text ?? ""
-        self.expires = value["expires_at"]?.text
-        self.hasPassword = value["password"] == .bool(true)
-        self.role = value["role"]?.text ?? "\(ShareRole.viewer)"
-        self.downloads = value["downloads"]?.integer(as: Int.self) ?? 0
-        self.maxDownloads = value["max_downloads"]?.integer(as: Int.self)
-        self.problem = value["detail"]?.text
-    }
-}
 
 /// The settings of a new link, or the changes to an existing one.
 package struct SharedLinkOptions: Sendable {
@@ -55,63 +22,59 @@ package struct SharedLinkOptions: Sendable {
     package init() {}
 
     var document: JSONValue {
-        var members: [JSONValue.Member] = []
-        if let seconds = self.expiresInSeconds {
-            members.append(.init("lifetime_seconds", .integer(seconds)))
-        }
-        if let password = self.password { members.append(.init("password", .text(password))) }
-        if let label = self.label { members.append(.init("label", .text(label))) }
-        if let title = self.title { members.append(.init("title", .text(title))) }
-        if self.collectsFiles {
-            members.append(.init("role", .text(ShareRole.uploader.rawValue)))
-        }
-        if let downloads = self.maxDownloads {
-            members.append(.init("max_downloads", .integer(downloads)))
-        }
-        return .object(members)
+        let members: [JSONValue.Member] = [
+            .init("lifetime_seconds", self.expiresInSeconds.map { Int($0) }.json),
+            .init("password", self.password.json), .init("label", self.label.json),
+            .init("title", self.title.json), .init("max_downloads", self.maxDownloads.json),
+            .init("role", self.collectsFiles ? .text(ShareRole.uploader.rawValue) : .null),
+        ]
+        // A null would reset the setting.
+        return .object(members.filter { $0.value != .null })
     }
 }
 
 extension DriveClient {
     /// Creates a link and returns its URL. A retry after a lost response may leave a second link.
     package func link(
-        to file: DriveFile, _ terms: SharedLinkOptions
+        to file: FileDocument, _ terms: SharedLinkOptions
     ) async throws(FileClientError) -> String {
         try await self.linkURL(from: ["files", file.id, "links"], terms.document, to: file)
     }
 
     /// Returns the URL of an existing link, or `nil` if the item has no link with this ID.
     package func url(
-        ofLink id: String, to file: DriveFile
+        ofLink id: String, to file: FileDocument
     ) async throws(FileClientError) -> String? {
-        guard try await self.links(to: file).contains(where: { $0.id == id }) else { return nil }
+        guard try await self.has(link: id, to: file) else { return nil }
         return try await self.linkURL(
             from: ["files", file.id, "links", id, "reveal"], nil, to: file)
     }
 
     private func linkURL(
-        from endpoint: [String], _ document: JSONValue?, to file: DriveFile
+        from endpoint: [String], _ document: JSONValue?, to file: FileDocument
     ) async throws(FileClientError) -> String {
         let response = try await self.send(.post, endpoint, document, about: file.path)
-        guard let path = JSONValue(response.body)?["path"]?.text, path.utf8.first == .slash else {
-            throw .malformedResponse(subject: file.path)
-        }
+        let path = try response.decode(LinkURLDocument.self).path
+        guard path.utf8.first == .slash else { throw .malformedResponse(subject: file.path) }
         return "\(response.edge)\(path)"
     }
 
     /// Returns the links to a file or folder, including inactive ones.
-    package func links(to file: DriveFile) async throws(FileClientError) -> [SharedLink] {
-        let response = try await self.send(.get, ["files", file.id, "links"], about: file.path)
-        return try Self.list("links", in: response, about: file.path, SharedLink.init)
+    package func links(to file: FileDocument) async throws(FileClientError) -> [LinkDocument] {
+        try await self.list(["files", file.id, "links"], about: file.path)
+    }
+
+    private func has(link id: String, to file: FileDocument) async throws(FileClientError) -> Bool {
+        try await self.links(to: file).contains { $0.settings.id == id }
     }
 
     /// Updates a link without changing its URL. Options that are not set keep their values.
     ///
     /// - Returns: `false` if the item has no link with this ID.
     package func change(
-        link id: String, to file: DriveFile, _ terms: SharedLinkOptions
+        link id: String, to file: FileDocument, _ terms: SharedLinkOptions
     ) async throws(FileClientError) -> Bool {
-        guard try await self.links(to: file).contains(where: { $0.id == id }) else { return false }
+        guard try await self.has(link: id, to: file) else { return false }
         _ = try await self.send(
             .patch, ["files", file.id, "links", id], terms.document, about: file.path)
         return true
@@ -119,9 +82,9 @@ extension DriveClient {
 
     /// Revokes a link. Returns `false` if the item has no link with this ID.
     package func revoke(
-        link id: String, to file: DriveFile
+        link id: String, to file: FileDocument
     ) async throws(FileClientError) -> Bool {
-        guard try await self.links(to: file).contains(where: { $0.id == id }) else { return false }
+        guard try await self.has(link: id, to: file) else { return false }
         // A retry after a lost response finds the link already gone.
         _ = try await self.send(
             .delete, ["files", file.id, "links", id], about: file.path, accepting: [.notFound])

@@ -1,23 +1,7 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import Primitives
-
-/// A deleted file or folder, which can be restored for 30 days.
-package struct TrashedFile: Equatable, Sendable {
-    package let file: DriveFile
-    /// The deletion time, as formatted by the edge.
-    package let deleted: String
-    package let deletedBy: String
-
-    init?(_ value: JSONValue) {
-        guard let file = DriveFile(value), let deleted = value["deleted_at"]?.text,
-            let user = value["deleted_by"]?.text
-        else { return nil }
-        self.file = file
-        self.deleted = deleted
-        self.deletedBy = user
-    }
-}
 
 extension DriveClient {
     /// Lists the deleted items at or below a path, newest first. Passes each page to `show`, and
@@ -25,25 +9,24 @@ extension DriveClient {
     ///
     /// - Parameter path: The path, or `nil` for the user's whole drive.
     package func trash(
-        below path: DrivePath?, show: ([TrashedFile]) async throws(FileClientError) -> Bool
+        below path: DrivePath?, show: ([FileDocument]) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
         try await self.trash(of: path?.drive) { files async throws(FileClientError) in
             let wanted = files.filter { file in
-                path.map { DrivePath(file.file.path).names(below: $0) != nil } ?? true
+                path.map { DrivePath(file.path).names(below: $0) != nil } ?? true
             }
             return try await show(wanted)
         }
     }
 
     private func trash(
-        of drive: String?, show: ([TrashedFile]) async throws(FileClientError) -> Bool
+        of drive: String?, show: ([FileDocument]) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
         let subject = "trash" + (drive.map { " of \($0)" } ?? "")
         var query: [(String, String)] = []
         if let drive { query.append(("drive", drive)) }
         try await self.pages(of: ["trash"], query, about: subject) {
-            (response) async throws(FileClientError) -> Bool in
-            try await show(try Self.list("files", in: response, about: subject, TrashedFile.init))
+            (page: TrashDocument) async throws(FileClientError) in try await show(page.files)
         }
     }
 
@@ -51,7 +34,7 @@ extension DriveClient {
     /// item may have been deleted along with an ancestor.
     ///
     /// - Throws: `.notInTrash` if there is none.
-    package func deleted(_ name: String) async throws(FileClientError) -> DriveFile {
+    package func deleted(_ name: String) async throws(FileClientError) -> FileDocument {
         let path = DrivePath(name)
         if path.isID {
             guard let file = try await self.find(name), file.isDeleted else {
@@ -59,9 +42,9 @@ extension DriveClient {
             }
             return file
         }
-        var found: DriveFile?
+        var found: FileDocument?
         try await self.trash(of: path.drive) { files async throws(FileClientError) in
-            for file in files.map(\.file) where found == nil {
+            for file in files where found == nil {
                 guard let names = path.names(below: DrivePath(file.path)),
                     names.isEmpty || file.isFolder
                 else { continue }
@@ -75,8 +58,8 @@ extension DriveClient {
 
     /// Returns `nil` if the deleted folder doesn't contain the path.
     private func find(
-        _ names: [String], in folder: DriveFile
-    ) async throws(FileClientError) -> DriveFile? {
+        _ names: [String], in folder: FileDocument
+    ) async throws(FileClientError) -> FileDocument? {
         do throws(FileClientError) {
             return try await self.find(([folder.id] + names).joined(separator: "/"))
         } catch .refused(let refusal, _) where refusal.status == Status.notFound.rawValue {
@@ -90,8 +73,8 @@ extension DriveClient {
     /// - Parameter name: A new name, or `nil` to keep the old one.
     /// - Returns: The item at its new location.
     package func restore(
-        _ file: DriveFile, name: String?
-    ) async throws(FileClientError) -> DriveFile {
+        _ file: FileDocument, name: String?
+    ) async throws(FileClientError) -> FileDocument {
         let restored = try await self.putBack(file, name: name)
         let folder = file.path.splitBytes(separator: "/").dropLast()
         let path = (folder + [restored.name[...]]).joined(separator: "/")
@@ -101,13 +84,13 @@ extension DriveClient {
             let response = try await self.send(
                 .patch, ["files", file.id], ["path": .text(path), "parents": true],
                 about: file.path)
-            return try Self.file(in: response, about: file.path)
+            return try response.decode()
         } catch .refused { return restored }
     }
 
     private func putBack(
-        _ file: DriveFile, name: String?
-    ) async throws(FileClientError) -> DriveFile {
+        _ file: FileDocument, name: String?
+    ) async throws(FileClientError) -> FileDocument {
         let response: EdgeResponse
         do throws(FileClientError) {
             response = try await self.send(
@@ -122,11 +105,11 @@ extension DriveClient {
             // An earlier attempt restored it, but its response was lost.
             response = try await self.send(.get, ["files", file.id], about: file.path)
         }
-        return try Self.file(in: response, about: file.path)
+        return try response.decode()
     }
 
     /// Moves a file or folder to the trash.
-    package func delete(_ file: DriveFile) async throws(FileClientError) {
+    package func delete(_ file: FileDocument) async throws(FileClientError) {
         // A retry after a lost response finds the item already gone.
         _ = try await self.send(
             .delete, ["files", file.id], about: file.path, accepting: [.notFound])
@@ -138,7 +121,7 @@ extension DriveClient {
     }
 
     /// Permanently deletes an item from the trash.
-    package func purge(_ file: DriveFile) async throws(FileClientError) {
+    package func purge(_ file: FileDocument) async throws(FileClientError) {
         // A retry after a lost response finds the item already gone.
         _ = try await self.send(
             .delete, ["trash", file.id], about: file.path, accepting: [.notFound])

@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import Primitives
@@ -51,9 +52,7 @@ package struct DriveClient: Sendable {
         var request = EdgeRequest(
             .post, filesAPI: ["me", "reauthenticate"], subject: "confirming your password")
         request.headers = [("content-type", "application/json")]
-        let document: JSONValue = [
-            "password": .text(password), "code": code.map { .text($0) } ?? .null,
-        ]
+        let document: JSONValue = ["password": .text(password), "code": code.json]
         do throws(FileClientError) {
             _ = try await self.edges.fetch(request, body: document.bytes)
         } catch {
@@ -67,43 +66,39 @@ package struct DriveClient: Sendable {
     private static let pageEntries = 1_000
 
     /// Fetches the pages of a list in order, until `take` returns `false`.
-    func pages(
+    func pages<Page: PagedDocument>(
         of path: [String], _ query: [(String, String)], about subject: String,
-        take: (EdgeResponse) async throws(FileClientError) -> Bool
+        take: (Page) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
         var cursor: String?
         repeat {
             let place = cursor.map { [("cursor", $0)] } ?? []
-            let response = try await self.send(
-                .get, path, query: query + [("limit", "\(Self.pageEntries)")] + place,
-                about: subject)
-            guard try await take(response) else { return }
-            let next = JSONValue(response.body)?["next_cursor"]?.text
+            let page: Page = try await self.get(
+                path, query + [("limit", "\(Self.pageEntries)")] + place, about: subject)
+            guard try await take(page) else { return }
+            let next = page.nextCursor
             guard next == nil || next != cursor else { throw .malformedResponse(subject: subject) }
             cursor = next
         } while cursor != nil
     }
 
-    /// Decodes the array `name` in a JSON response.
-    static func list<Member>(
-        _ name: String, in response: EdgeResponse, about subject: String,
-        _ read: (JSONValue) -> Member?
-    ) throws(FileClientError) -> [Member] {
-        guard case .array(let values)? = JSONValue(response.body)?[name] else {
-            throw .malformedResponse(subject: subject)
-        }
-        let members = values.compactMap(read)
-        guard members.count == values.count else { throw .malformedResponse(subject: subject) }
-        return members
+    /// Requests a document.
+    func get<Document: JSONConvertible>(
+        _ path: [String], _ query: [(String, String)] = [], about subject: String
+    ) async throws(FileClientError) -> Document {
+        try await self.send(.get, path, query: query, about: subject).decode()
     }
 
-    static func file(
-        in response: EdgeResponse, about subject: String
-    ) throws(FileClientError) -> DriveFile {
-        guard let value = JSONValue(response.body), let file = DriveFile(value) else {
-            throw .malformedResponse(subject: subject)
-        }
-        return file
+    /// Requests a list that has no pages.
+    func list<Element: ListedDocument>(
+        _ path: [String], about subject: String
+    ) async throws(FileClientError) -> [Element] {
+        try await self.send(.get, path, about: subject).decode(DocumentList<Element>.self).elements
+    }
+
+    /// Returns the signed-in user, and the space that their drive uses.
+    package func account() async throws(FileClientError) -> AccountDocument {
+        try await self.get(["me"], about: "your account")
     }
 
     /// Creates a session for files only. Returns its token, or `nil` if this session has a scope.
@@ -112,9 +107,8 @@ package struct DriveClient: Sendable {
         do throws(FileClientError) {
             let response = try await self.send(
                 .post, ["me", "file-sessions"], ["label": .text(label)], about: subject)
-            if let token = JSONValue(response.body)?["token"]?.text { return token }
+            return try response.decode(NewSessionDocument.self).token
         } catch .refused(let refusal, _) where refusal.code == "forbidden" { return nil }
-        throw .malformedResponse(subject: subject)
     }
 
     /// Signs out. Every edge rejects the session within a second.
@@ -128,9 +122,11 @@ package struct DriveClient: Sendable {
 
     /// Returns the names of the drives that the user can access in full, their own first.
     package func names() async throws(FileClientError) -> [String] {
-        let subject = "list of drives"
-        let response = try await self.send(.get, ["drives"], about: subject)
-        return try Self.list("drives", in: response, about: subject) { $0["name"]?.text }
+        try await self.all().map(\.name)
+    }
+
+    func all() async throws(FileClientError) -> [DriveDocument] {
+        try await self.list(["drives"], about: "list of drives")
     }
 
     /// Looks up a file or folder by path or ID.
@@ -138,11 +134,9 @@ package struct DriveClient: Sendable {
     /// - Returns: `nil` if the path doesn't start with a drive's name, and so may refer to a
     ///   bucket.
     /// - Throws: `.refused` if the drive has no such item.
-    package func find(_ path: String) async throws(FileClientError) -> DriveFile? {
+    package func find(_ path: String) async throws(FileClientError) -> FileDocument? {
         do throws(FileClientError) {
-            let response = try await self.send(
-                .get, ["files"], query: [("path", path)], about: path)
-            return try Self.file(in: response, about: path)
+            return try await self.get(["files"], [("path", path)], about: path) as FileDocument
         } catch .refused(let refusal, let subject) where refusal.code == "no-such-file" {
             // Edges don't reveal whether a drive exists if the user can't access it.
             let start = path.splitBytes(separator: "/").first.map(String.init) ?? ""
@@ -152,13 +146,13 @@ package struct DriveClient: Sendable {
     }
 
     /// Like `find`, but throws `.noSuchDrive` if the path is not in a drive.
-    package func existing(_ path: String) async throws(FileClientError) -> DriveFile {
+    package func existing(_ path: String) async throws(FileClientError) -> FileDocument {
         guard let file = try await self.find(path) else { throw .noSuchDrive(path: path) }
         return file
     }
 
     /// Like `existing`, for a path that the user typed; see `PathResolver`.
-    package func file(named text: String) async throws(FileClientError) -> DriveFile {
+    package func file(named text: String) async throws(FileClientError) -> FileDocument {
         try await self.existing(try await self.resolve(text).description)
     }
 
@@ -184,28 +178,26 @@ package struct DriveClient: Sendable {
     // MARK: - Versions
 
     /// Returns a file's current and previous versions, newest first.
-    package func versions(of file: DriveFile) async throws(FileClientError) -> [RemoteVersion] {
-        let response = try await self.send(.get, ["files", file.id, "versions"], about: file.path)
+    package func versions(of file: FileDocument) async throws(FileClientError) -> [RemoteVersion] {
+        let versions: [VersionDocument] = try await self.list(
+            ["files", file.id, "versions"], about: file.path)
         let key = file.remotePath.key
-        let older = try Self.list("versions", in: response, about: file.path) { value in
-            value["version_id"]?.text.map { version in
-                RemoteVersion(
-                    key: key, version: version, isLatest: false, isDeleted: false,
-                    sizeBytes: value["size"].flatMap(DriveFile.size) ?? 0,
-                    lastModified: value["uploaded_at"]?.text ?? "")
-            }
+        let older = versions.map {
+            RemoteVersion(
+                key: key, version: $0.versionID, isLatest: false, isDeleted: false,
+                sizeBytes: $0.size, lastModified: $0.uploadedAt)
         }
         guard let version = file.version else { return older }
         let present = RemoteVersion(
             key: key, version: version, isLatest: true, isDeleted: false,
-            sizeBytes: file.sizeBytes, lastModified: file.uploaded ?? file.updated)
+            sizeBytes: file.sizeBytes, lastModified: file[.uploadedAt] ?? file.updated)
         return [present] + older
     }
 
     /// Permanently deletes one old version of a file, or all of them if `version` is `nil`.
     ///
     /// - Throws: `.noSuchVersion` if the version doesn't exist.
-    package func delete(version: String?, of file: DriveFile) async throws(FileClientError) {
+    package func delete(version: String?, of file: FileDocument) async throws(FileClientError) {
         let path = ["files", file.id, "versions"] + (version.map { [$0] } ?? [])
         do throws(FileClientError) {
             _ = try await self.send(.delete, path, about: file.path)
@@ -218,7 +210,7 @@ package struct DriveClient: Sendable {
     ///
     /// - Throws: `.noSuchVersion` if the version doesn't exist.
     package func restore(
-        version: String, of file: DriveFile
+        version: String, of file: FileDocument
     ) async throws(FileClientError) {
         do throws(FileClientError) {
             _ = try await self.send(

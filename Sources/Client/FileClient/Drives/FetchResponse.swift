@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import HTTPTransport
@@ -23,7 +24,7 @@ final class FetchResponse {
         var request = EdgeRequest(.post, filesAPI: ["fetch"], subject: subject)
         request.headers = [("content-type", "application/json")]
         request.acceptsCompression = true
-        let document: JSONValue = ["life": life.map { .text($0) } ?? .null, "files": .array(files)]
+        let document: JSONValue = ["life": life.json, "files": .array(files)]
         let body = document.bytes
         do throws(FileClientError) {
             self.response = try await edges.send(
@@ -39,10 +40,9 @@ final class FetchResponse {
     /// Reads the next file into memory.
     func smallFile() async throws(FileClientError) -> Result<[UInt8], EdgeRefusal>? {
         guard let line = try await self.line() else { return nil }
-        if let problem = line["problem"] { return .failure(EdgeRefusal(problem: problem)) }
-        guard let length = line["length"]?.integer(as: Int.self),
-            (0...TransferLimits.pieceBytes).contains(length)
-        else { throw self.malformed() }
+        guard case .success(let file) = line else { return line.map { _ in [] } }
+        guard file.length <= RemoteFolder.maxSmallFileBytes else { throw self.malformed() }
+        let length = Int(file.length)
         var content: [UInt8] = []
         content.reserveCapacity(length)
         while content.count < length {
@@ -54,15 +54,13 @@ final class FetchResponse {
 
     /// Reads the line of the only file, and throws if the file is refused or has another length.
     func begin(expectingBytes length: Int) async throws(FileClientError) {
-        guard let line = try await self.line() else { return }
-        guard let refusal = line["problem"].map({ EdgeRefusal(problem: $0) }) else {
-            guard line["length"]?.integer(as: Int.self) == length else { throw self.malformed() }
-            return
+        switch try await self.line() {
+        case nil: return
+        case .success(let file): guard file.length == length else { throw self.malformed() }
+        case .failure(let refusal) where refusal.status >= Status.internalError.rawValue:
+            self.outage = refusal
+        case .failure(let refusal): throw .refused(refusal, subject: self.request.subject)
         }
-        guard refusal.status >= Status.internalError.rawValue else {
-            throw .refused(refusal, subject: self.request.subject)
-        }
-        self.outage = refusal
     }
 
     /// Returns between 1 and `limit` bytes.
@@ -87,7 +85,7 @@ final class FetchResponse {
 
     func close() { self.response.close() }
 
-    private func line() async throws(FileClientError) -> JSONValue? {
+    private func line() async throws(FileClientError) -> Result<FetchedDocument, EdgeRefusal>? {
         var line: [UInt8] = []
         while await self.fill() {
             let part = self.buffer.prefix { $0 != UInt8(ascii: "\n") }
@@ -95,8 +93,9 @@ final class FetchResponse {
             guard line.count <= Self.maxLineBytes else { throw self.malformed() }
             self.buffer.removeFirst(part.count)
             guard self.buffer.popFirst() != nil else { continue }
-            guard let value = JSONValue(line) else { throw self.malformed() }
-            return value
+            guard let json = JSONValue(line), let entry = EntryResult<FetchedDocument>(json: json)
+            else { throw self.malformed() }
+            return entry.result
         }
         return nil
     }

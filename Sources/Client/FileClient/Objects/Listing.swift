@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import Primitives
 
@@ -9,7 +10,7 @@ package struct RemoteObject: Equatable, Sendable {
     package let lastModified: String
     package let etag: String
     /// The item in a drive, or `nil` in S3 listings.
-    private(set) var file: DriveFile?
+    private(set) var file: FileDocument?
 
     /// The check of the content hash, or `nil` if the listing has none.
     var check: ContentCheck? {
@@ -19,7 +20,7 @@ package struct RemoteObject: Equatable, Sendable {
     var stamp: FileStamp? {
         FileStamp(
             sizeBytes: self.sizeBytes, modified: self.file?.modified,
-            stored: DriveFile.time(self.lastModified))
+            stored: FileDocument.time(self.lastModified))
     }
 
     package init(key: String, sizeBytes: UInt64, lastModified: String, etag: String) {
@@ -29,7 +30,7 @@ package struct RemoteObject: Equatable, Sendable {
         self.etag = etag
     }
 
-    package init(_ file: DriveFile, key: String) {
+    package init(_ file: FileDocument, key: String) {
         self.init(
             key: key, sizeBytes: file.isFolder ? 0 : file.sizeBytes, lastModified: file.updated,
             etag: "")

@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import Primitives
@@ -112,5 +113,4 @@ package struct ObjectClient: Sendable {
         }
         return metadata
     }
-
 }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Primitives
 
 /// Copies or moves whole files and folders in drives, to where cp(1) and mv(1) would put them. A

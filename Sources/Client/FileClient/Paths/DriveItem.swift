@@ -1,8 +1,9 @@
+import APIDocuments
 import Primitives
 
 /// An existing file or folder that a command's operand names.
 package struct DriveItem: Sendable {
-    package let file: DriveFile
+    package let file: FileDocument
     /// The path, in the case in which it is stored and without a trailing slash.
     package let path: RemotePath
     /// The name of a copy, or `nil` for a whole drive or the contents of a folder.

@@ -1,4 +1,4 @@
-import Formats
+import APIDocuments
 import Primitives
 
 /// A search by name in everything that the user can open.
@@ -18,27 +18,21 @@ package struct DriveSearch: Sendable {
     /// Passes each page of results to `show`, and stops if that returns `false`.
     ///
     /// - Returns: The drives that could not be searched.
-    package func run(show: ([DriveFile]) -> Bool) async throws(FileClientError) -> [String] {
+    package func run(show: ([FileDocument]) -> Bool) async throws(FileClientError) -> [String] {
         var unavailable: Set<String> = []
         for second in 0...Self.maxWaitSeconds {
             var hasBegun = false
             try await self.drives.pages(of: ["search"], self.query, about: "search") {
-                (page) async throws(FileClientError) -> Bool in
-                let isIndexing = !Self.names("indexing", in: page).isEmpty
+                (page: SearchDocument) async throws(FileClientError) -> Bool in
+                let isIndexing = !page.indexing.isEmpty
                 guard hasBegun || !isIndexing || second == Self.maxWaitSeconds else { return false }
                 hasBegun = true
-                unavailable.formUnion(Self.names("unavailable", in: page))
-                let files = try DriveClient.list("files", in: page, about: "search", DriveFile.init)
-                return show(files)
+                unavailable.formUnion(page.unavailable)
+                return show(page.files)
             }
             if hasBegun { break }
             try await self.drives.edges.pause(.seconds(1))
         }
         return unavailable.sorted()
-    }
-
-    private static func names(_ member: String, in page: EdgeResponse) -> [String] {
-        guard case .array(let values)? = JSONValue(page.body)?[member] else { return [] }
-        return values.compactMap(\.text)
     }
 }

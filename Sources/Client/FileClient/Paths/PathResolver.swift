@@ -1,3 +1,4 @@
+import APIDocuments
 import Primitives
 
 /// Resolves the paths that a signed-in user types.

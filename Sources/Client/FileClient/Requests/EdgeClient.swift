@@ -1,3 +1,4 @@
+import APIDocuments
 import Compression
 import Cryptography
 import Formats
@@ -13,6 +14,18 @@ struct EdgeResponse {
     let head: ResponseHead
     let body: [UInt8]
     let edge: EdgeAddress
+    /// What error messages should name.
+    let subject: String
+
+    /// Parses a response of the files API.
+    func decode<Document: JSONConvertible>(
+        _ type: Document.Type = Document.self
+    ) throws(FileClientError) -> Document {
+        guard let json = JSONValue(self.body), let document = Document(json: json) else {
+            throw .malformedResponse(subject: self.subject)
+        }
+        return document
+    }
 
     /// The body parsed as XML, or `nil` if it isn't XML.
     var document: XMLElement? { Self.document(self.body) }
@@ -151,7 +164,8 @@ final class EdgeClient: Sendable {
             do throws(HTTPClientError) {
                 let body = try await response.collect(limit: limitBytes)
                 return EdgeResponse(
-                    head: response.head, body: body, edge: self.edges[attempts.edge])
+                    head: response.head, body: body, edge: self.edges[attempts.edge],
+                    subject: request.subject)
             } catch {
                 try await self.prepareNext(&attempts, after: error, of: request)
             }

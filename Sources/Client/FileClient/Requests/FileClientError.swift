@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import IORuntime
@@ -94,16 +95,26 @@ package enum FileClientError: Error, Equatable, Sendable {
         self.init(status: status.rawValue, code: Self.oneLine(code), message: Self.oneLine(message))
     }
 
-    /// Decodes the problem document of one entry of a batch.
-    init(problem: JSONValue) {
-        let status = problem["status"]?.integer(as: UInt16.self) ?? Status.internalError.rawValue
-        let parsed = Self(status: .internalError, body: problem.bytes)
-        self.init(status: status, code: parsed.code, message: parsed.message)
+    /// Converts the problem of one entry of a batch.
+    init(_ problem: ProblemDocument) {
+        let code = problem.type.splitBytes(separator: "/").last.map(String.init) ?? ""
+        self.init(
+            status: UInt16(exactly: problem.status) ?? Status.internalError.rawValue,
+            code: Self.oneLine(code), message: Self.oneLine(problem.detail))
     }
 
     /// Sanitizes untrusted text for a terminal by truncating it and blanking control characters.
     private static func oneLine(_ text: String) -> String {
         let scalars = text.unicodeScalars.prefix(300).map { $0.value < 0x20 ? " " : $0 }
         return String(String.UnicodeScalarView(scalars))
+    }
+}
+
+extension EntryResult {
+    var result: Result<Value, EdgeRefusal> {
+        switch self {
+        case .success(let value): .success(value)
+        case .failure(let problem): .failure(EdgeRefusal(problem))
+        }
     }
 }

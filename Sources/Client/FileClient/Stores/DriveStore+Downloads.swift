@@ -1,3 +1,4 @@
+import APIDocuments
 import IORuntime
 import Primitives
 import Synchronization

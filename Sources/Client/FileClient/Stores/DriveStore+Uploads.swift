@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import HTTPTransport
@@ -67,7 +68,7 @@ extension DriveStore {
         request.compressesBody = true
         let response = try await self.client.edges.fetch(
             request, bodyBytes: UInt64(bytes.count), body: body)
-        guard let stored = JSONValue(response.body)?["content_hash"]?.text else { return }
+        guard let stored = try response.decode(FileDocument.self).contentHash else { return }
         let sent = await self.client.environment.blocking(.compute) {
             Hex.encode(BlockHashes(bytes: bytes).contentHash)
         }
@@ -84,7 +85,7 @@ extension DriveStore {
         _ attributes: UploadAttributes, _ progress: TransferProgress
     ) async throws(FileClientError) {
         let (hashes, replaced) = try await self.client.slots.holding {
-            () async throws(FileClientError) -> (BlockHashes, DriveFile?) in
+            () async throws(FileClientError) -> (BlockHashes, FileDocument?) in
             let hashes = try await BlockHashes.of(file, self.client.environment)
             // If the file changed, the hashes may mix two versions of it.
             try await self.client.environment.checkUnchanged(path, since: status)

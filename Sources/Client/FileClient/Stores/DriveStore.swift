@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import Synchronization
@@ -20,14 +21,15 @@ struct DriveStore: RemoteStore {
         var open = [(id: folder.id, key: path.key)]
         var cursor: String?
         repeat {
-            let (entries, next) = try await self.drives.entries(
+            let (entries, next) = try await self.drives.children(
                 ofFolder: folder.id, isDeep: isDeep, after: cursor, about: path.description)
             var page = ListingPage()
             page.next = next
             if isDeep, entries.isEmpty, cursor == nil, !path.isBucket {
                 page.objects = [RemoteObject(folder, key: path.key)]
             }
-            for (file, parent) in entries {
+            for file in entries {
+                let parent = file[.parentID] ?? folder.id
                 guard let depth = open.lastIndex(where: { $0.id == parent }) else {
                     throw .malformedResponse(subject: path.description)
                 }
@@ -106,7 +108,7 @@ struct DriveStore: RemoteStore {
     /// Looks up a file, which may have changed since it was listed.
     func current(
         _ path: RemotePath
-    ) async throws(FileClientError) -> (file: DriveFile, version: DriveVersion) {
+    ) async throws(FileClientError) -> (file: FileDocument, version: DriveVersion) {
         guard let file = try await self.drives.file(at: path),
             let version = DriveVersion(file, self.client)
         else { throw .noSuchObject(path) }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import Primitives
 
@@ -115,18 +116,17 @@ extension RemoteFolder {
         ]
         while true {
             let (page, state) = try await self.feed(query + [("since", cursor)])
-            guard page["reset"] == .bool(false) else { return nil }
-            guard case .array(let entries)? = page["changes"] else { throw self.malformedResponse }
-            for entry in entries {
-                if entry["kind"] == .text("left"), let number = RemoteItem.number(in: entry["id"]) {
+            guard !page.reset else { return nil }
+            for entry in page.changes {
+                if entry.kind == "left", let number = RemoteItem.number(in: entry.id) {
                     events.add(.left(number))
-                } else if let file = entry["file"], let item = RemoteItem(file) {
+                } else if let file = entry.file, let item = RemoteItem(file) {
                     events.add(.changed(item), totals: FolderTotals(file))
                 } else {
                     throw self.malformedResponse
                 }
             }
-            if page["has_more"] == .bool(false) { return (events, state) }
+            if !page.hasMore { return (events, state) }
             guard state.cursor != cursor else { throw self.malformedResponse }
             cursor = state.cursor
         }
@@ -135,17 +135,16 @@ extension RemoteFolder {
     /// Requests one page of the change feed. Without `since`, it has only the current state.
     func feed(
         _ query: [(String, String)] = []
-    ) async throws(FileClientError) -> (page: JSONValue, state: FolderState) {
+    ) async throws(FileClientError) -> (page: ChangesDocument, state: FolderState) {
         let id = self.id(self.number)
-        let page = try await self.get(["changes"], [("folder", id)] + query)
-        guard let cursor = page["cursor"]?.text, let folder = page["folder"],
-            let change = folder["change"]?.text.flatMap({ ChangeNumber($0) }),
-            let totals = FolderTotals(folder), let time = DriveFile.time(page["time"]?.text)
+        let page: ChangesDocument = try await self.get(["changes"], [("folder", id)] + query)
+        guard let change = page.folder.change, let totals = FolderTotals(page.folder),
+            let time = FileDocument.time(page.time)
         else { throw self.malformedResponse }
-        guard folder["status"] != .text("deleted") else { throw .inTrash(id) }
+        guard !page.folder.isDeleted else { throw .inTrash(id) }
         let state = FolderState(
-            cursor: cursor, change: change, totals: totals,
-            isWritable: page["role"] != .text("viewer"), serverTime: time)
+            cursor: page.cursor, change: change, totals: totals,
+            isWritable: page.role != "viewer", serverTime: time)
         return (page, state)
     }
 }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import IORuntime
@@ -28,7 +29,7 @@ extension RemoteFolder {
         let members = self.members(destination, idName: "file_id") + Self.members(attributes)
         let fence = self.client.edges.fence
         let token = fence.token
-        let document: JSONValue
+        let document: FileDocument
         do throws(FileClientError) {
             document = try await upload.run(to: members + [.init("life", .text(self.life))])
         } catch {
@@ -64,8 +65,8 @@ extension RemoteFolder {
         try await self.client.inSlots(contents) { (content) async throws(FileClientError) in
             let (file, hash) = content
             do throws(FileClientError) {
-                let current = try await self.get(["files", self.id(file)])
-                if current["content_hash"]?.text == Hex.encode(hash) { return true }
+                let current: FileDocument = try await self.get(["files", self.id(file)])
+                if current.contentHash == Hex.encode(hash) { return true }
                 let versions = try await self.contentHashes(ofVersionsOf: file)
                 if versions.contains(where: { $0.hash == hash }) { return true }
                 for old in versions.filter({ $0.hash == nil }).prefix(Self.maxHashedVersions)

@@ -1,5 +1,5 @@
+import APIDocuments
 import Cryptography
-import Formats
 import Primitives
 
 extension RemoteFolder {
@@ -33,8 +33,8 @@ extension RemoteFolder {
         let limit = min(2 * self.pageItems, Self.maxPageItems)
         try await self.pages(below: self.number, [("digest", "true"), ("limit", "\(limit)")]) {
             (page) throws(FileClientError) in
-            guard let part = page["digest"]?.text.flatMap({ Hex.decode($0) }),
-                let change = page["folder"]?["change"]?.text.flatMap({ ChangeNumber($0) })
+            guard let part = page.digest.flatMap({ Hex.decode($0) }),
+                let change = page.folder.change
             else { throw self.malformedResponse }
             digest.add(digest: part)
             changes.insert(change)
@@ -51,11 +51,10 @@ extension RemoteFolder {
         var interrupted: [UInt64] = []
         let query = [("fields", RemoteItem.fields), ("limit", "\(self.pageItems)")]
         try await self.pages(below: folder, query) { (page) async throws(FileClientError) in
-            guard case .array(let files)? = page["files"],
-                case .array(let ids)? = page["interrupted"],
+            guard let files = page.files,
                 case let items = files.compactMap({ RemoteItem($0) }), items.count == files.count
             else { throw self.malformedResponse }
-            interrupted += ids.compactMap { RemoteItem.number(in: $0) }
+            interrupted += page.interrupted.compactMap { RemoteItem.number(in: $0) }
             await take(items)
             return true
         }
@@ -65,17 +64,16 @@ extension RemoteFolder {
     /// Requests the pages of a listing until the last one, or until `take` returns `false`.
     private func pages(
         below folder: UInt64, _ query: [(String, String)],
-        _ take: (JSONValue) async throws(FileClientError) -> Bool
+        _ take: (TreeDocument) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
         var cursor: String?
         while true {
             let position = cursor.map { [("cursor", $0)] } ?? []
-            let page = try await self.get(["tree", self.id(folder)], query + position)
-            guard try await take(page), page["next_cursor"] != .some(.null) else { return }
+            let page: TreeDocument = try await self.get(
+                ["tree", self.id(folder)], query + position)
             // Only an explicit null ends a listing, since the caller deletes what is missing.
-            guard let next = page["next_cursor"]?.text, next != cursor else {
-                throw self.malformedResponse
-            }
+            guard try await take(page), let next = page.nextCursor else { return }
+            guard next != cursor else { throw self.malformedResponse }
             cursor = next
         }
     }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import Primitives
@@ -36,7 +37,7 @@ package struct RemoteFolder: Sendable {
     ) async throws(FileClientError) -> RemoteFolder {
         let api = DriveClient(edges: client.edges)
         let resolved = try await Self.resolvingMount(in: path, api)
-        let file: DriveFile
+        let file: FileDocument
         do throws(FileClientError) {
             file = try await api.existing(resolved)
         } catch {
@@ -52,11 +53,11 @@ package struct RemoteFolder: Sendable {
             throw .refused(refusal, subject: path)
         }
         guard !file.isDeleted else { throw .inTrash(path) }
-        let feed = try await api.send(.get, ["changes"], query: [("folder", file.id)], about: path)
-        guard let life = JSONValue(feed.body)?["life"]?.text, let drive = DrivePath(file.id).drive,
-            let number = RemoteItem.number(in: .text(file.id))
+        let feed: ChangesDocument = try await api.get(
+            ["changes"], [("folder", file.id)], about: path)
+        guard let drive = DrivePath(file.id).drive, let number = RemoteItem.number(in: file.id)
         else { throw .malformedResponse(subject: path) }
-        return RemoteFolder(client: client, drive: drive, number: number, life: life)
+        return RemoteFolder(client: client, drive: drive, number: number, life: feed.life)
     }
 
     /// Replaces a mount's name at the start of a path with its ID.
@@ -66,10 +67,9 @@ package struct RemoteFolder: Sendable {
         let words = path.splitBytes(separator: "/").map(String.init)
         // Unlike IDs and the names of drives, a mount's name has its owner in parentheses.
         guard let name = words.first, name.utf8.contains(UInt8(ascii: "(")) else { return path }
-        let response = try await api.send(.get, ["mounts"], about: path)
-        let mounts = try DriveClient.list("mounts", in: response, about: path) { $0 }
-        let mount = mounts.first { $0["name"]?.text.map(FoldedName.of) == FoldedName.of(name) }
-        guard let id = mount?["id"]?.text else { throw .noSuchDrive(path: path) }
+        let list: MountsDocument = try await api.get(["mounts"], about: path)
+        let mount = list.mounts.first { FoldedName.of($0.name) == FoldedName.of(name) }
+        guard let id = mount?.id else { throw .noSuchDrive(path: path) }
         return ([id] + words.dropFirst()).joined(separator: "/")
     }
 
@@ -78,7 +78,7 @@ package struct RemoteFolder: Sendable {
     package func isRevoked() async throws(FileClientError) -> Bool {
         let id = self.id(self.number)
         do throws(FileClientError) {
-            _ = try await self.get(["changes"], [("folder", id)])
+            _ = try await self.get(["changes"], [("folder", id)]) as ChangesDocument
             return false
         } catch {
             guard case .refused = error else { throw error }
@@ -87,11 +87,10 @@ package struct RemoteFolder: Sendable {
         // A session that is limited to a folder may not list mounts.
         let response = try await self.api.send(.get, ["mounts"], about: id, accepting: [.forbidden])
         guard response.head.status.isSuccess else { return false }
-        let revoked = try DriveClient.list("revoked", in: response, about: id) { $0.text }
-        let current =
-            try DriveClient.list("mounts", in: response, about: id) { $0["id"]?.text }
-            + DriveClient.list("hidden", in: response, about: id) { $0.text }
-            + [JSONValue(response.body)?["own_drive"]?.text ?? self.drive]
+        let list: MountsDocument = try response.decode()
+        let (revoked, current) = (
+            list.revoked, list.mounts.map(\.id) + list.hidden + [list.ownDrive]
+        )
         // The folder may be below the revoked one.
         let isInDrive = { (id: String) in DrivePath(id).drive == self.drive }
         return revoked.contains(id)
@@ -114,10 +113,7 @@ package struct RemoteFolder: Sendable {
         do throws(FileClientError) {
             let path = ["files", id, "fences", "\(writer)"]
             let response = try await self.api.send(.post, path, about: id)
-            guard let token = JSONValue(response.body)?["token"]?.text else {
-                throw self.malformedResponse
-            }
-            fence.token = token
+            fence.token = try response.decode(FenceDocument.self).token
         } catch {
             fence.hasUnknownOutcome = true
             throw error
@@ -130,25 +126,20 @@ package struct RemoteFolder: Sendable {
         ofVersionsOf file: UInt64
     ) async throws(FileClientError) -> [(version: String, hash: [UInt8]?)] {
         let id = self.id(file)
-        let current = try await self.get(["files", id])
-        guard
-            case .array(var versions)? = try await self.get(["files", id, "versions"])["versions"]
-        else { throw self.malformedResponse }
+        let current: FileDocument = try await self.get(["files", id])
+        let older: DocumentList<VersionDocument> = try await self.get(["files", id, "versions"])
+        var versions = older.elements.map { (id: $0.versionID, hash: $0.contentHash) }
         // It may have been replaced between the two requests.
-        if !versions.contains(where: { $0["version_id"] == current["version_id"] }) {
-            versions.insert(current, at: 0)
+        if let version = current.version, !versions.contains(where: { $0.id == version }) {
+            versions.insert((version, current.contentHash), at: 0)
         }
-        return versions.compactMap { value in
-            value["version_id"]?.text.map {
-                (version: $0, hash: value["content_hash"]?.text.flatMap { Hex.decode($0) })
-            }
-        }
+        return versions.map { ($0.id, $0.hash.flatMap { Hex.decode($0) }) }
     }
 
     /// Requests a JSON document. The listing and the change feed check the `life` that it adds.
-    func get(
+    func get<Document: JSONConvertible>(
         _ path: [String], _ query: [(String, String)] = []
-    ) async throws(FileClientError) -> JSONValue {
+    ) async throws(FileClientError) -> Document {
         var request = EdgeRequest(
             .get, filesAPI: path, query: query + [("life", self.life)],
             subject: self.id(self.number))
@@ -156,8 +147,7 @@ package struct RemoteFolder: Sendable {
         request.acceptedRefusals = [.unauthorized]
         let response = try await self.client.edges.fetch(request)
         guard response.head.status != .unauthorized else { throw .sessionExpired }
-        guard let document = JSONValue(response.body) else { throw self.malformedResponse }
-        return document
+        return try response.decode()
     }
 
     var malformedResponse: FileClientError { .malformedResponse(subject: self.id(self.number)) }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import Primitives
 
@@ -48,10 +49,9 @@ import Primitives
 
 extension FolderTotals {
     /// Decodes the totals in a folder's document. Returns `nil` if it has none.
-    init?(_ value: JSONValue) {
-        guard let files = value["files"].flatMap(DriveFile.size),
-            let folders = value["folders"].flatMap(DriveFile.size),
-            let bytes = value["size"].flatMap(DriveFile.size)
+    init?(_ folder: FileDocument) {
+        guard let files = folder.size(.files), let folders = folder.size(.folders),
+            let bytes = folder.size(.size)
         else { return nil }
         self.init(files: files, folders: folders, bytes: bytes)
     }
@@ -66,33 +66,29 @@ extension RemoteItem {
     /// Decodes the API's file document. Returns `nil` if a required member is missing.
     ///
     /// The topmost folder that the user can see has the parent 0.
-    init?(_ value: JSONValue) {
-        guard let number = Self.number(in: value["id"]), let kind = value["kind"]?.text,
-            let name = value["name"]?.text,
-            let change = value["change"]?.text.flatMap({ ChangeNumber($0) }),
-            let updated = DriveFile.time(value["updated_at"]?.text)
+    init?(_ item: FileDocument) {
+        guard let number = Self.number(in: item.id), let name = item[.name],
+            let change = item.change, let updated = FileDocument.time(item.updated)
         else { return nil }
         self.init(
             number: number,
-            place: RemotePlace(parent: Self.number(in: value["parent_id"]) ?? 0, name: name),
-            file: nil, change: change, updated: updated, updatedBy: value["uploaded_by"]?.text ?? ""
-        )
-        guard kind != "folder" else { return }
-        guard let version = value["version_id"]?.text,
-            let size = value["size"].flatMap(DriveFile.size),
-            let modified = value["modified_at"]?.text.flatMap(ISOTime.nanoseconds)
+            place: RemotePlace(parent: Self.number(in: item[.parentID]) ?? 0, name: name),
+            file: nil, change: change, updated: updated, updatedBy: item[.uploadedBy] ?? "")
+        guard !item.isFolder else { return }
+        guard let version = item.version, let size = item.size(.size),
+            let modified = item[.modifiedAt].flatMap(ISOTime.nanoseconds)
         else { return nil }
         self.file = File(
             version: version, sizeBytes: size,
-            contentHash: value["content_hash"]?.text.flatMap { Hex.decode($0) },
+            contentHash: item.contentHash.flatMap { Hex.decode($0) },
             attributes: FileAttributes(
-                modifiedNanoseconds: modified, isExecutable: value["executable"] == .bool(true),
-                isSymbolicLink: kind == "link"))
+                modifiedNanoseconds: modified, isExecutable: item.isExecutable,
+                isSymbolicLink: item[.kind] == "link"))
     }
 
     /// Returns the item number in an ID such as `ada:1k9x`.
-    static func number(in id: JSONValue?) -> UInt64? {
-        id?.text?.splitBytes(separator: ":").last.flatMap { UInt64($0, radix: 36) }
+    static func number(in id: String?) -> UInt64? {
+        id?.splitBytes(separator: ":").last.flatMap { UInt64($0, radix: 36) }
     }
 }
 

@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import HTTPTransport
@@ -133,12 +134,12 @@ package final class RemoteWatcher: Sendable {
             // This request fails over, and so finds an edge for the long poll.
             let latest = try await self.folder.api.send(
                 .get, ["changes"], query: [("folder", id)], about: id)
-            guard let page = JSONValue(latest.body), let cursor = page["cursor"]?.text,
-                let current = page["folder"]?["change"]?.text.flatMap({ ChangeNumber($0) })
-            else { throw self.folder.malformedResponse }
+            let page: ChangesDocument = try latest.decode()
+            guard let current = page.folder.change else { throw self.folder.malformedResponse }
             guard current == change else { return }
             let query = [
-                ("folder", id), ("since", cursor), ("wait", "\(Self.pollSeconds)"), ("limit", "1"),
+                ("folder", id), ("since", page.cursor), ("wait", "\(Self.pollSeconds)"),
+                ("limit", "1"),
             ]
             let deadline = self.edges.loop.now + .seconds(Self.pollSeconds) + Self.responseTimeout
             try await self.edges.withOwnConnection(

@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import IORuntime
 import Primitives
@@ -20,7 +21,7 @@ struct BatchUpload: Sendable {
             let hashes = uploads.map { self.add($0, to: &request) }
             return (request, hashes)
         }
-        var results: ArraySlice<Result<JSONValue?, EdgeRefusal>>
+        var results: ArraySlice<Result<FileDocument?, EdgeRefusal>>
         do throws(FileClientError) {
             results = try await request.send(
                 about: self.drive.description, through: self.client.edges)[...]
@@ -31,7 +32,7 @@ struct BatchUpload: Sendable {
         var left: [PlannedUpload] = []
         for (upload, hash) in zip(uploads, hashes) {
             if let hash, case .success(let file?)? = results.popFirst(),
-                file["content_hash"]?.text == hash
+                file.contentHash == hash
             {
                 progress.moved(Int(upload.sizeBytes))
                 progress.finished()

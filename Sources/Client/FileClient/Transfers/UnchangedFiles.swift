@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import IORuntime
@@ -61,7 +62,10 @@ struct UnchangedFiles {
                 verdict.new.append(upload)
                 continue
             }
-            if self.trustsTimes, file.stamp?.matches(upload) == true {
+            let stamp = FileStamp(
+                sizeBytes: file.sizeBytes, modified: file.modified,
+                stored: FileDocument.time(file.updated))
+            if self.trustsTimes, stamp?.matches(upload) == true {
                 progress.foundUnchanged(bytes: file.sizeBytes)
                 continue
             }
@@ -94,53 +98,26 @@ struct UnchangedFiles {
 }
 
 extension DriveClient {
-    package struct HashedFile: Sendable {
-        let sizeBytes: UInt64
-        /// See `DriveFile.contentHash`.
-        let contentHash: String?
-        let stamp: FileStamp?
-    }
-
-    /// Returns a folder's files by folded name, or `nil` if the path is not a folder or the edge is
-    /// too old to list it this way.
-    package func hashes(inFolder path: String) async throws(FileClientError) -> [[UInt8]:
-        HashedFile]?
-    {
-        let fields = ("fields", "name,kind,size,content_hash,modified_at,updated_at")
-        var files: [[UInt8]: HashedFile] = [:]
-        var page: JSONValue?
-        let folder: JSONValue?
+    /// Returns a folder's files by folded name, or `nil` if the path is not a folder.
+    package func hashes(
+        inFolder path: String
+    ) async throws(FileClientError) -> [[UInt8]: FileDocument]? {
+        let fields = ("fields", "id,name,kind,size,content_hash,modified_at,updated_at")
+        let folder: FileDocument
         do throws(FileClientError) {
-            let response = try await self.send(
-                .get, ["files"], query: [("path", path), ("children", "10000"), fields],
-                about: path)
-            folder = JSONValue(response.body)
-            page = folder?["children"]
+            folder = try await self.get(
+                ["files"], [("path", path), ("children", "10000"), fields], about: path)
         } catch .refused(let refusal, _) where refusal.isMissingFile { return [:] }
-        guard let id = folder?["id"]?.text else { throw .malformedResponse(subject: path) }
-        var previous: String?
-        while let known = page {
-            guard case .array(let entries)? = known["files"] else { return nil }
-            for entry in entries where entry["kind"]?.text != "folder" {
-                guard let name = entry["name"]?.text else {
-                    throw .malformedResponse(subject: path)
-                }
-                let sizeBytes = entry["size"].flatMap(DriveFile.size) ?? 0
-                files[FoldedName.of(name)] = HashedFile(
-                    sizeBytes: sizeBytes, contentHash: entry["content_hash"]?.text,
-                    stamp: FileStamp(
-                        sizeBytes: sizeBytes, modified: DriveFile.time(entry["modified_at"]?.text),
-                        stored: DriveFile.time(entry["updated_at"]?.text)))
-            }
-            guard let cursor = known["next_cursor"]?.text else { return files }
-            guard cursor != previous else { throw .malformedResponse(subject: path) }
-            previous = cursor
-            page = JSONValue(
-                try await self.send(
-                    .get, ["files", id, "children"],
-                    query: [("limit", "10000"), ("cursor", cursor), fields], about: path
-                ).body)
+        guard var page = ChildrenDocument(json: folder.value(.children) ?? .null) else {
+            return nil
         }
-        return nil
+        var files: [[UInt8]: FileDocument] = [:]
+        while true {
+            for file in page.files where !file.isFolder { files[FoldedName.of(file.name)] = file }
+            guard let cursor = page.nextCursor else { return files }
+            let query = [("limit", "10000"), ("cursor", cursor), fields]
+            page = try await self.get(["files", folder.id, "children"], query, about: path)
+            guard page.nextCursor != cursor else { throw .malformedResponse(subject: path) }
+        }
     }
 }

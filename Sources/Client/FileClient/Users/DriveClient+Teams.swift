@@ -1,51 +1,15 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 
-/// A team and its members.
-package struct TeamDetails: Equatable, Sendable {
-    package struct Member: Equatable, Sendable {
-        package let user: String
-        package let role: String
-    }
-
-    package let name: String
-    package let displayName: String
-    /// The creation time, as formatted by the edge.
-    package let created: String
-    package let members: [Member]
-
-    init?(_ value: JSONValue) {
-        guard let name = value["name"]?.text, case .array(let members)? = value["members"] else {
-            return nil
-        }
-        self.name = name
-        self.displayName = value["display_name"]?.text ?? name
-        self.created = value["created_at"]?.text ?? ""
-        self.members = members.compactMap { member in
-            guard let user = member["username"]?.text, let role = member["role"]?.text else {
-                return nil
-            }
-            return Member(user: user, role: role)
-        }
-        guard self.members.count == members.count else { return nil }
-    }
-}
-
 extension DriveClient {
     /// Returns the user's teams, or all teams for an administrator.
-    package func teams() async throws(FileClientError) -> [TeamDetails] {
-        let subject = "list of teams"
-        let response = try await self.send(.get, ["teams"], about: subject)
-        return try Self.list("teams", in: response, about: subject, TeamDetails.init)
+    package func teams() async throws(FileClientError) -> [TeamDocument] {
+        try await self.list(["teams"], about: "list of teams")
     }
 
-    package func team(_ name: String) async throws(FileClientError) -> TeamDetails {
-        let subject = "team \(name)"
-        let response = try await self.send(.get, ["teams", name], about: subject)
-        guard let team = JSONValue(response.body).flatMap(TeamDetails.init) else {
-            throw .malformedResponse(subject: subject)
-        }
-        return team
+    package func team(_ name: String) async throws(FileClientError) -> TeamDocument {
+        try await self.get(["teams", name], about: "team \(name)")
     }
 
     /// Creates a team and a drive of the same name.

@@ -1,3 +1,4 @@
+import APIDocuments
 import Cryptography
 import Formats
 import HTTPSyntax
@@ -6,14 +7,6 @@ import Primitives
 
 /// Signs a user in.
 package enum SignIn {
-    private struct Request: Encodable {
-        let username: String
-        let password: String
-        let label: String
-        /// The two-factor code, omitted if there is none.
-        let code: String?
-    }
-
     /// Creates a session and returns its token, with the name of the user who signed in.
     ///
     /// - Parameters:
@@ -35,20 +28,12 @@ package enum SignIn {
             .post, filesAPI: ["sessions"],
             subject: "signing in at \(edges.map(\.description).joined(separator: ", "))")
         request.headers = [("content-type", "application/json")]
-        let body: [UInt8]
-        do {
-            body = try JSONValue(
-                encoding: Request(
-                    username: username, password: password, label: label, code: code)
-            ).bytes
-        } catch { throw .unsendable(subject: request.subject) }
-        let response = try await client.fetch(request, body: body)
-        guard let session = JSONValue(response.body), let token = session["token"]?.text,
-            let name = session["user"]?["username"]?.text
-        else {
-            throw .malformedResponse(subject: request.subject)
-        }
-        return (token, name)
+        let body: JSONValue = [
+            "username": .text(username), "password": .text(password), "label": .text(label),
+            "code": code.json,
+        ]
+        let session: NewSessionDocument = try await client.fetch(request, body: body.bytes).decode()
+        return (session.token, session.user.username)
     }
 
     /// Returns whether the error asks for a two-factor code, or for a different one.
