@@ -103,7 +103,10 @@ extension FuzzTarget {
         Self("body.patch", bytes: [[0x72, 0x73, 2, 0x36, 2, 97, 98, 0x45, 1, 8, 0]], Self.patch),
         Self("body.piece-sums", bytes: [[]]) { try PieceSum.decode($0) },
         Self(
-            "body.zstd", bytes: [Zstd.compress(Self.tarSample[...], level: 3)], fixedBytes: 16 << 20
+            "body.zstd",
+            bytes: [
+                Zstd.compress(ArraySlice(String(repeating: "a line\n", count: 400).utf8), level: 3)
+            ], fixedBytes: 16 << 20
         ) {
             let decoder = ZstdDecoder()
             decoder.supply($0)
