@@ -91,6 +91,13 @@ def test_a_stricter_option_overrides_skip_unchanged(ada, notes, option):
     assert (ada.home / "notes/old").read_text() == "first"
 
 
+def test_skip_unchanged_trusts_the_time_of_a_single_file(ada):
+    os.utime(ada.write("old", "first"), (1e9, 1e9))
+    ada.run("put", "old")
+    overwrite(ada.home / "old", seconds_later=0)
+    assert "1 unchanged" in ada.stderr(0, "put", "--skip-unchanged", "old")
+
+
 def test_skip_unchanged_notices_writes_within_the_same_second(ada):
     for turn in range(5):
         ada.api.send("PUT", f"content/{ada}/racing/file?parents=true", b"turn %d" % turn, status=200 if turn else 201)

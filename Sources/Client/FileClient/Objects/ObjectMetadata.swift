@@ -13,7 +13,7 @@ package struct ObjectMetadata: Sendable {
     /// The modification time on the machine that uploaded the file if known, and otherwise the
     /// upload time.
     let modified: Timestamp?
-    let stamp: FileStamp?
+    var stamp: FileStamp?
     /// Whether the file is executable. Only drives record this.
     let isExecutable: Bool
     package let etag: String

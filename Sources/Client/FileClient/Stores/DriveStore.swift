@@ -55,12 +55,12 @@ struct DriveStore: RemoteStore {
         _ path: RemotePath, version _: String?
     ) async throws(FileClientError) -> ObjectMetadata? {
         guard var metadata = try await self.objects.metadata(path) else { return nil }
+        guard let object = try await self.object(at: path), object.sizeBytes == metadata.sizeBytes
+        else { return metadata }
+        // The headers don't say when the file was stored.
+        metadata.stamp = object.stamp
         // A file that was uploaded in chunks has no overall SHA-256, but has a content hash.
-        if metadata.check.isNone, let object = try await self.object(at: path),
-            object.sizeBytes == metadata.sizeBytes
-        {
-            metadata.check = object.check ?? .none
-        }
+        if metadata.check.isNone { metadata.check = object.check ?? .none }
         return metadata
     }
 
