@@ -26,16 +26,7 @@ extension FuzzTarget {
             try trees.commit()
         },
         Self("store.catalog-keys", bytes: Self.keySamples) { key in
-            let parsers: [([UInt8]) throws -> Any] = [
-                CatalogKeys.session(ofAge:), CatalogKeys.slot(ofKey:),
-                CatalogKeys.object(ofVersion:), CatalogKeys.revokedLink(ofKey:),
-                CatalogKeys.unreferencedManifest(ofKey:), CatalogKeys.bucketAndNumber(ofKey:),
-                CatalogKeys.queued(_:), CatalogKeys.queued(ofKey:), CatalogKeys.chunk(ofKey:),
-                CatalogKeys.chunk(ofDeletion:), CatalogKeys.pendingCopyCursor(ofKey:),
-                CatalogKeys.drive(ofRow:), CatalogKeys.history(ofKey:), CatalogKeys.grant(ofKey:),
-                CatalogKeys.row(ofExpiry:), CatalogKeys.user(ofTwoFactor:),
-                BackupRows.manifest(ofKey:),
-            ]
+            let parsers = RowSchema.keyParsers + [{ try BackupRows.manifest(ofKey: $0) }]
             return parsers.compactMap { try? $0(key) }.first
         },
     ]

@@ -55,9 +55,9 @@ struct DivergenceScenarioTests {
                         batch.delete(CatalogFamilies.rows, pair.key)
                     }
                     let count = batch.changes.count
-                    var position = try state.store.get(CatalogFamilies.rows, CatalogKeys.applied)
+                    var position = try state.store.get(CatalogFamilies.rows, RowSchema.appliedKey)
                     if let last = position?.popLast() { position?.append(last ^ 1) }
-                    batch.put(CatalogFamilies.rows, CatalogKeys.applied, position ?? [])
+                    batch.put(CatalogFamilies.rows, RowSchema.appliedKey, position ?? [])
                     try state.store.write(batch, .unlogged)
                     return count
                 } catch { return nil }

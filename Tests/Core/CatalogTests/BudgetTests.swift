@@ -13,7 +13,8 @@ import Wire
 
     /// Returns every row, except for session results and the digest that covers them.
     private func rows(of world: DriveWorld) throws -> [KeyValue] {
-        let skipped = [CatalogKeys.Kind.result, .applied].map(\.rawValue)
+        // The results of commands, and the applied position.
+        let skipped: [UInt8] = [0x22, 0x01]
         return try CatalogFamilies.all.flatMap { family in
             let cursor = world.group.store.scan(family, .all)
             var rows: [KeyValue] = []

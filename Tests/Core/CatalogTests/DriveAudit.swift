@@ -13,7 +13,7 @@ struct DriveAudit {
     init(_ drive: BucketName, in group: CatalogGroup) throws {
         self.group = group
         self.drive = drive
-        for item: Item in try self.rows(.item) {
+        for item: Item in try self.rows(0x4a) {
             guard self.items.updateValue(item, forKey: item.number) != nil else { continue }
             Issue.record("two items have the number \(item.number)")
         }
@@ -72,20 +72,20 @@ struct DriveAudit {
         }
         try #require(self.ancestry(of: self.deepest).count <= CatalogLimits.itemDepth)
         guard let row = try self.group.drive(self.drive) else { return }
-        let versions: [FileVersion] = try self.rows(.fileVersion)
-        let held = try self.rows(.upload).map { (upload: Upload) in
+        let versions: [FileVersion] = try self.rows(0x4d)
+        let held = try self.rows(0x50).map { (upload: Upload) in
             try self.group.view.heldBytes(of: UploadName(bucket: self.drive, id: upload.id))
         }
         try #require(row.trashBytes == trashBytes)
         try #require(row.versionBytes == versions.reduce(0) { $0 + $1.chargedBytes })
         // The owner's buckets also count as reserved bytes.
-        let hasBuckets = try !(self.rows(.bucketCharges) as [BucketCharges]).isEmpty
+        let hasBuckets = try !(self.rows(0x7c) as [BucketCharges]).isEmpty
         try #require(hasBuckets || row.reservedBytes == held.reduce(0, +))
     }
 
-    private func rows<Row: WireMessage>(_ kind: CatalogKeys.Kind) throws -> [Row] {
+    private func rows<Row: WireMessage>(_ firstByte: UInt8) throws -> [Row] {
         var prefix = KeyWriter()
-        prefix.write(kind.rawValue)
+        prefix.write(firstByte)
         prefix.write(self.drive.slot.rawValue)
         prefix.writeEscaped(self.drive.text.utf8)
         let cursor = self.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: prefix.key))

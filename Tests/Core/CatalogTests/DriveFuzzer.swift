@@ -283,7 +283,7 @@ struct DriveFuzzer {
             reading: group.store)
         try Self.checkOutcome(applied.results[0], of: put)
         for case .put(CatalogFamilies.rows, let key, let value) in applied.batch.changes
-        where key.first == CatalogKeys.Kind.item.rawValue {
+        where key.first == 0x4a {
             let item = try Item(decoding: value)
             if item.folder == folder { return item.name }
         }

@@ -22,7 +22,7 @@ import Wire
         formats += results.map { Self.format("result", Array($0.bytes)) }
         formats += CatalogFormatTests.queries.map { Self.format("query", $0.encoded) }
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }
-        formats += CatalogKeys.Kind.allCases.map { "row \($0.rawValue)" }
+        formats += RowSchema.firstBytes.map { "row \($0)" }
         formats += BucketSetting.allCases.map { "bucket-setting \($0.rawValue)" }
         try FormatManifest.check(
             "catalog", formats: formats, added: Self.added,

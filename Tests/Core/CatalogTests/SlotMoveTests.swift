@@ -55,7 +55,7 @@ import Wire
     /// A kind of row that slot moves miss would stay in the old group and be lost.
     @Test func `rows of every kind move with their slot`() throws {
         var groups = try SlotMoveGroups(seed: 11)
-        let kinds = Set(CatalogKeys.Kind.allCases.filter(\.belongsToSlot).map { [0, $0.rawValue] })
+        let kinds = Set(RowSchema.firstBytes.filter { $0 >= 0x40 }.map { [0, $0] })
             .union([[1], [2]])
         var moved: Set<[UInt8]> = []
         for round in 0..<8 as Range<UInt64> where moved != kinds {

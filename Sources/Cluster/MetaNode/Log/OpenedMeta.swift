@@ -342,7 +342,7 @@ extension GroupState {
     func durablePosition() throws(RaftLogTables.Failure) -> AppliedPosition? {
         let row: [UInt8]?
         do throws(StoreError) {
-            row = try self.store.getDurable(CatalogFamilies.rows, CatalogKeys.applied)
+            row = try self.store.getDurable(CatalogFamilies.rows, RowSchema.appliedKey)
         } catch { throw .store(error) }
         guard let row else { return nil }
         do throws(FormatError) { return try AppliedPosition(decoding: row) } catch {

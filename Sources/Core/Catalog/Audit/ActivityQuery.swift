@@ -27,20 +27,18 @@ import Wire
     package func answer(in drive: DriveView, from view: CatalogView) throws -> [AuditEntry] {
         let target = try drive.require(ItemPath(from: self.item.number), for: self.subject)
         let item = target.item
-        let cursor = view.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.audit(of: drive.name)))
-        cursor.seek(CatalogKeys.audit(at: item.updated, VersionID(rawValue: .max), in: drive.name))
+        let cursor = view.scan(Tables.audit.prefix(drive.name))
+        cursor.seek(Tables.audit.prefix(drive.name, item.updated))
         var entries: [AuditEntry] = []
         for _ in 0..<Self.maxRows {
             guard entries.count < Self.maxEntries, let row = try cursor.next() else { break }
-            let entry: AuditEntry = try CatalogView.decode(
-                row.value, of: CatalogFamilies.rows, row.key)
+            let entry = try row.value()
             guard entry.time >= min(item.created, item.updated) else { break }
             // After the time, keys have the change number in descending order.
             let hidden = target.access.since.map {
-                CatalogKeys.audit(at: entry.time, $0.change, ordinal: .max, in: drive.name)
+                Tables.audit[drive.name, entry.time, ($0.change.position, .max)]
             }
-            if let hidden, KeyOrder.precedes(hidden, row.key) { continue }
+            if let hidden, KeyOrder.precedes(hidden.bytes, row.key.bytes) { continue }
             // An entry for a batch of files names their folder.
             let isBatch = item.isFolder && (entry.action == .created || entry.action == .changed)
             guard entry.item == item.number, Self.actions.contains(entry.action),

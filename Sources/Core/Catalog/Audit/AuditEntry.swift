@@ -59,17 +59,6 @@ package enum AuditAction: UInt8, CaseIterable, WireMessage {
     case signInFailed = 43
 }
 
-/// The audit logs of drives, newest entry first.
-enum AuditRows: SlotRowKind {
-    static let section: UInt8 = 29
-    static let firstByte: CatalogKeys.Kind? = .audit
-    static let isIndexed = true
-
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        Lifespan(from: try AuditEntry(decoding: value).time, for: CatalogLimits.auditLifetime)
-    }
-}
-
 extension OpenEntry {
     /// Writes an audit entry for the current command, unless the subject has no origin.
     ///
@@ -82,9 +71,6 @@ extension OpenEntry {
         let entry = AuditEntry(
             action, by: subject.user, from: origin, at: self.now, item: item, name: name,
             count: count, details: details)
-        try self.slotRows.add(
-            AuditRows.self,
-            CatalogKeys.audit(at: self.now, self.version, ordinal: ordinal, in: drive),
-            entry.encoded)
+        try self.add(Tables.audit[drive, self.now, (self.version.position, ordinal)], entry)
     }
 }

@@ -27,9 +27,9 @@ import Wire
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> AuditPage {
         _ = try drive.require(ItemPath(), for: self.subject, as: .manager)
-        let prefix = CatalogKeys.audit(of: self.drive)
+        let prefix = Tables.audit.prefix(self.drive)
         return try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
-            (row) throws(StoreError) in try row.decoded(as: AuditEntry.self)
+            (row) throws(StoreError) in try row.value()
         }
     }
 }

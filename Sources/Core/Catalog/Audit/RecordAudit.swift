@@ -30,9 +30,9 @@ import Wire
             if max(event.time - entry.now, entry.now - event.time) > .seconds(3_600) {
                 event.time = entry.now
             }
-            let key = CatalogKeys.audit(
-                at: event.time, entry.version, ordinal: UInt16(clamping: ordinal), in: self.drive)
-            try entry.slotRows.set(AuditRows.self, key, to: event.encoded)
+            let key = Tables.audit[
+                self.drive, event.time, (entry.version.position, UInt16(clamping: ordinal))]
+            try entry.set(key, to: event)
             try entry.notifications.audited(event, in: bucket)
         }
         return .auditRecorded

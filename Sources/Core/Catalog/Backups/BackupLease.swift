@@ -10,7 +10,6 @@ import Wire
 @Wire package struct BackupLease: WireMessage, Equatable {
     /// How long a lease lasts unless it is renewed.
     package static let lifetime = Duration.seconds(60)
-    static let key = [CatalogKeys.Kind.backupLease.rawValue]
 
     /// A random number that the process has chosen.
     package let holder: UInt64
@@ -49,9 +48,7 @@ import Wire
         }
         let expires =
             self.action == .release ? Timestamp(milliseconds: 0) : entry.now + BackupLease.lifetime
-        entry.put(
-            CatalogFamilies.rows, BackupLease.key,
-            BackupLease(holder: self.holder, expires: expires).row)
+        entry.put(Tables.backupLease.key, BackupLease(holder: self.holder, expires: expires))
         return .backupLeaseSet
     }
 }

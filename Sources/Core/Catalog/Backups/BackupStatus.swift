@@ -4,7 +4,6 @@ import Wire
 
 /// Group 0's record of the last complete backup.
 @Wire package struct BackupStatus: WireMessage, Equatable {
-    static let key = [CatalogKeys.Kind.backupStatus.rawValue]
 
     /// When the backup began. It has every write that was acknowledged before.
     package let time: Timestamp
@@ -30,7 +29,7 @@ import Wire
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let last = (try entry.view.backupStatus() ?? self.status).time
         if self.status.time >= last || last > entry.now + GroupClock.tolerance {
-            entry.put(CatalogFamilies.rows, BackupStatus.key, self.status.row)
+            entry.put(Tables.backupStatus.key, self.status)
         }
         return .backupRecorded
     }

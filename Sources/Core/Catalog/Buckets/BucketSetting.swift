@@ -26,28 +26,7 @@ package enum BucketSetting: UInt8, CaseIterable, WireMessage {
     }
 }
 
-/// Bucket settings, which the catalog treats as opaque bytes.
-enum BucketSettingRows: SlotRowKind {
-    static let section: UInt8 = 16
-    static let firstByte: CatalogKeys.Kind? = .bucketSetting
-}
-
 /// The value of a setting's row.
 @Wire struct BucketSettingValue: WireMessage {
     @Label("_") @Limit(CatalogLimits.bucketSettingBytes) let bytes: [UInt8]
-}
-
-extension CatalogKeys {
-    /// Returns the row prefix of all of a bucket's settings.
-    static func settings(of bucket: BucketName) -> [UInt8] {
-        Self.key(.bucketSetting) { $0.write(bucketPrefix: bucket) }
-    }
-
-    static func setting(_ setting: BucketSetting, of bucket: BucketName) -> [UInt8] {
-        Self.settings(of: bucket) + [setting.rawValue]
-    }
-
-    static func versionExpiry(of bucket: BucketName) -> [UInt8] {
-        Self.key(.versionExpiry) { $0.write(bucketPrefix: bucket) }
-    }
 }

@@ -20,15 +20,3 @@ import Wire
     /// The total size of all object versions and of the parts of open multipart uploads.
     package var sizeBytes: UInt64 { UInt64(clamping: self.balance) }
 }
-
-enum BucketUsageRows: SlotRowKind {
-    static let section: UInt8 = 36
-    static let firstByte: CatalogKeys.Kind? = .bucketUsage
-
-    static func key(of bucket: BucketName, ownedBy owner: OwnerID) -> [UInt8] {
-        CatalogKeys.key(.bucketUsage) {
-            $0.write(bucketPrefix: bucket)
-            $0.writeRaw(owner.text.utf8)
-        }
-    }
-}

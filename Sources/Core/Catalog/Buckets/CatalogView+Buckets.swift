@@ -7,22 +7,18 @@ extension CatalogView {
     package func setting(
         _ setting: BucketSetting, of bucket: BucketName
     ) throws(StoreError) -> [UInt8]? {
-        try self.row(
-            CatalogFamilies.rows, CatalogKeys.setting(setting, of: bucket),
-            as: BucketSettingValue.self)?.bytes
+        try self.get(Tables.settings[bucket, setting])?.bytes
     }
 
     /// Returns a bucket's individually revoked links, in order of expiry.
     package func revokedLinks(
         of bucket: BucketName, limit: Int
     ) throws(StoreError) -> [RevokedLink] {
-        let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.revokedLinks(of: bucket)))
-        var revoked: [RevokedLink] = []
-        while revoked.count < limit, let pair = try cursor.next() {
-            revoked.append(try Self.parse(pair.key, with: CatalogKeys.revokedLink(ofKey:)))
+        try self.collect(Tables.revokedLinks.prefix(bucket), limit: limit) {
+            (row) throws(StoreError) in
+            let (_, expiry, number) = try row.fields()
+            return RevokedLink(expirySeconds: expiry, number: number)
         }
-        return revoked
     }
 
     // MARK: Quota
@@ -31,25 +27,17 @@ extension CatalogView {
     package func usage(
         of bucket: BucketName, ownedBy owner: OwnerID
     ) throws(StoreError) -> BucketUsage {
-        try self.row(CatalogFamilies.rows, BucketUsageRows.key(of: bucket, ownedBy: owner))
-            ?? BucketUsage(bucket: bucket, owner: owner)
+        try self.get(Tables.usages[bucket, owner]) ?? BucketUsage(bucket: bucket, owner: owner)
     }
 
     /// Returns one page of the usage rows in the group's slots.
     package func usages(after last: BucketUsage?, limit: Int) throws(StoreError) -> [BucketUsage] {
-        let rows = CatalogFamilies.rows
-        let cursor = self.scan(rows, KeyRange(prefix: [CatalogKeys.Kind.bucketUsage.rawValue]))
-        if let last { cursor.seek(BucketUsageRows.key(of: last.bucket, ownedBy: last.owner) + [0]) }
-        var usages: [BucketUsage] = []
-        while usages.count < limit, let row = try cursor.next() {
-            let usage: BucketUsage = try Self.decode(row.value, of: rows, row.key)
-            if case .owned = try self.ownership(of: usage.bucket.slot) { usages.append(usage) }
-        }
-        return usages
+        let rows = Tables.usages.all.after(last.map { ($0.bucket, $0.owner) })
+        return try self.ownedValues(rows, limit: limit)
     }
 
     package func bucketCharges(of drive: BucketName) throws(StoreError) -> BucketCharges {
-        try self.row(CatalogFamilies.rows, BucketChargeRows.key(of: drive)) ?? BucketCharges()
+        try self.get(Tables.charges[drive]) ?? BucketCharges()
     }
 
     // MARK: Versions that end by time
@@ -57,9 +45,9 @@ extension CatalogView {
     /// Returns the first buckets that are due for a scan for expired versions.
     package func bucketsToExpire(at reading: ClockReading) throws(StoreError) -> [BucketName] {
         let time = try self.clock(at: reading).time
-        let section = SlotSection(of: VersionExpiryRows.self)
-        return try self.queuedRows(of: section, through: time).map { (row) throws(StoreError) in
-            try Self.parse(row.key, with: CatalogKeys.drive(ofRow:))
+        let rows = try self.queuedRows(of: Tables.versionScans.section, through: time)
+        return try rows.compactMap { $0.key(in: Tables.versionScans) }.map {
+            (key) throws(StoreError) in try key.fields(in: Tables.versionScans)
         }
     }
 }

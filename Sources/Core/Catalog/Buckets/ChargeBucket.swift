@@ -69,12 +69,3 @@ extension DriveUsage {
         return charged > 0 || self.buckets.entries.count < BucketCharges.maxBuckets ? free : 0
     }
 }
-
-enum BucketChargeRows: SlotRowKind {
-    static let section: UInt8 = 37
-    static let firstByte: CatalogKeys.Kind? = .bucketCharges
-
-    static func key(of drive: BucketName) -> [UInt8] {
-        CatalogKeys.key(.bucketCharges) { $0.write(bucketPrefix: drive) }
-    }
-}

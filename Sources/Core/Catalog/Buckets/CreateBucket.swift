@@ -35,9 +35,7 @@ import Wire
         let bucket = Bucket(
             name: self.name, version: entry.version, owner: self.owner, created: entry.now,
             wrappedKey: self.wrappedKey)
-        entry.setBucket(self.name, bucket)
-        try entry.secrets.count(self.wrappedKey, isAdded: true)
-        entry.put(CatalogFamilies.rows, CatalogKeys.bucket(self.name, of: self.owner), [])
+        try entry.add(Tables.buckets[self.name], bucket)
         entry.quotas.set(
             BucketUsage(bucket: self.name, owner: self.owner, limitBytes: self.limitBytes))
         entry.invalidate(.bucket(self.name))

@@ -25,7 +25,8 @@ import Wire
         guard uploads.count <= maxCount else { return .bucketNotEmpty }
         for upload in uploads { try entry.uploads.abort(upload) }
         if bucket.links.revokedCount > 0 { try entry.links.deleteRevokedLinks(of: self.name) }
-        try self.deleteSettings(in: entry)
+        let settings = entry.view.scan(Tables.settings.prefix(self.name))
+        while let row = try settings.next() { entry.delete(row.key) }
         var usage = try entry.view.usage(of: self.name, ownedBy: bucket.owner)
         if usage.limitBytes == nil {
             entry.quotas.deleteUsage(of: self.name, ownedBy: bucket.owner)
@@ -33,16 +34,8 @@ import Wire
             (usage.balance, usage.isDeleted) = (0, true)
             entry.quotas.set(usage)
         }
-        entry.setBucket(self.name, nil)
-        try entry.secrets.count(bucket.wrappedKey, isAdded: false)
-        entry.delete(CatalogFamilies.rows, CatalogKeys.bucket(self.name, of: bucket.owner))
+        try entry.set(Tables.buckets[self.name], to: nil)
         entry.invalidate(.bucket(self.name))
         return .bucketDeleted
-    }
-
-    private func deleteSettings(in entry: OpenEntry) throws(StoreError) {
-        let rows = CatalogFamilies.rows
-        let settings = entry.view.scan(rows, KeyRange(prefix: CatalogKeys.settings(of: self.name)))
-        while let row = try settings.next() { entry.delete(rows, row.key) }
     }
 }

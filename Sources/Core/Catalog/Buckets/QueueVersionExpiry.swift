@@ -24,36 +24,21 @@ import Wire
 
 /// The time of the next scan of each bucket that has a version lifetime. These rows are in the
 /// group's expiry queue, so the leader never has to iterate over all buckets.
-enum VersionExpiryRows: SlotRowKind {
-    static let section: UInt8 = 28
-    static let firstByte: CatalogKeys.Kind? = .versionExpiry
-    static let isIndexed = true
-    static let isExpiredByDuty = true
-
-    @Wire struct Scan: WireMessage {
-        let queued: Timestamp
-        let due: Timestamp
-    }
-
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        let scan = try Scan(decoding: value)
-        return Lifespan(start: scan.due, end: scan.due, stamp: scan.queued)
-    }
+@Wire struct VersionScan: WireMessage {
+    let queued: Timestamp
+    let due: Timestamp
 
     /// Makes the scan due now.
-    static func restamp(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
-        try entry.queueExpiry(of: try DriveView.name(ofRow: key), after: .zero)
+    static func restamp(_: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
+        try entry.queueExpiry(of: try key.fields(in: Tables.versionScans), after: .zero)
     }
 }
 
 extension OpenEntry {
     /// Queues the bucket if it has a version lifetime, and dequeues it otherwise.
     func queueExpiry(of bucket: BucketName, after pause: Duration) throws(StoreError) {
-        var value: [UInt8]?
-        if try self.bucket(bucket)?.versionLifetime != nil {
-            value = VersionExpiryRows.Scan(queued: self.now, due: self.now + pause).encoded
-        }
-        let key = CatalogKeys.versionExpiry(of: bucket)
-        try self.slotRows.set(VersionExpiryRows.self, key, to: value)
+        let hasLifetime = try self.bucket(bucket)?.versionLifetime != nil
+        let scan = VersionScan(queued: self.now, due: self.now + pause)
+        try self.set(Tables.versionScans[bucket], to: hasLifetime ? scan : nil)
     }
 }

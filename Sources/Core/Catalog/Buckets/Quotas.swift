@@ -30,12 +30,11 @@ struct Quotas {
     }
 
     func set(_ usage: BucketUsage) {
-        let key = BucketUsageRows.key(of: usage.bucket, ownedBy: usage.owner)
-        self.entry.put(CatalogFamilies.rows, key, usage.encoded)
+        self.entry.put(Tables.usages[usage.bucket, usage.owner], usage)
     }
 
     func deleteUsage(of bucket: BucketName, ownedBy owner: OwnerID) {
-        self.entry.delete(CatalogFamilies.rows, BucketUsageRows.key(of: bucket, ownedBy: owner))
+        self.entry.delete(Tables.usages[bucket, owner])
     }
 
     /// Replaces a drive's charges, and adjusts its reserved bytes.
@@ -44,8 +43,6 @@ struct Quotas {
         guard charges != before else { return }
         try self.addUsage(
             Int64(clamping: charges.totalBytes) - Int64(clamping: before.totalBytes), to: drive)
-        try self.entry.slotRows.set(
-            BucketChargeRows.self, BucketChargeRows.key(of: drive),
-            to: charges == BucketCharges() ? nil : charges.encoded)
+        try self.entry.set(Tables.charges[drive], to: charges == BucketCharges() ? nil : charges)
     }
 }

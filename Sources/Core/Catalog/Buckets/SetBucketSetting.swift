@@ -21,12 +21,8 @@ import Wire
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.bucket(self.bucket) != nil else { return .noSuchBucket }
-        let key = CatalogKeys.setting(self.setting, of: self.bucket)
-        if let value = self.value {
-            entry.put(CatalogFamilies.rows, key, BucketSettingValue(value).row)
-        } else {
-            entry.delete(CatalogFamilies.rows, key)
-        }
+        let key = Tables.settings[self.bucket, self.setting]
+        entry.put(key, self.value.map { BucketSettingValue($0) })
         return .bucketSettingSet
     }
 }

@@ -7,11 +7,11 @@ extension CatalogView {
 
     /// Returns one page of the chunks that a node must delete.
     package func deletions(_ list: ListDeletions) throws(StoreError) -> DeletionPage {
-        let cursor = self.scan(
-            CatalogFamilies.rows, CatalogKeys.deletions(of: list.node, after: list.after))
+        let after = list.after.map { (list.node, $0) }
+        let cursor = self.scan(Tables.deletions.prefix(list.node).after(after))
         let chunks = try PageBudget(max(1, list.limit), in: self).page(of: cursor) {
             (row) throws(StoreError) -> (ChunkKey?, ChunkKey) in
-            let key = try Self.parse(row.key, with: CatalogKeys.chunk(ofDeletion:))
+            let key = try row.fields().1
             // If the slot has moved, its new owner instructs the node.
             return (try self.owns(key.slot) ? key : nil, key)
         }
@@ -28,15 +28,10 @@ extension CatalogView {
     package func oldest(
         in queue: ChunkQueue, from start: Timestamp? = nil, through time: Timestamp, limit: Int
     ) throws(StoreError) -> [ChunkKey] {
-        let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.queue(queue))
-        if let start {
-            var writer = KeyWriter()
-            writer.write(start.milliseconds)
-            cursor.seek(CatalogKeys.queue(queue).start + writer.key)
-        }
+        let cursor = self.scan(Tables.chunkQueues.prefix(queue))
+        if let start { cursor.seek(Tables.chunkQueues.prefix(queue, start)) }
         var chunks: [ChunkKey] = []
-        while chunks.count < limit, let pair = try cursor.next() {
-            let (key, since) = try Self.parse(pair.key, with: CatalogKeys.queued(ofKey:))
+        while chunks.count < limit, let (_, since, key) = try cursor.next()?.fields() {
             guard since <= time else { break }
             if case .owned = try self.ownership(of: key.slot) { chunks.append(key) }
         }
@@ -46,30 +41,27 @@ extension CatalogView {
     // MARK: Repair
 
     package func repairLedger() throws(StoreError) -> RepairLedger {
-        try self.row(CatalogFamilies.rows, CatalogKeys.repairLedger) ?? RepairLedger()
+        try self.get(Tables.repairLedger.key) ?? RepairLedger()
     }
 
     /// Returns the log time at which the oldest repair of an under-replicated chunk began, or `nil`
     /// if there is none.
     package func underReplicatedSince() throws(StoreError) -> Timestamp? {
-        let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.queue(.underReplicated))
-        guard let pair = try cursor.next() else { return nil }
-        return try Self.parse(pair.key, with: CatalogKeys.queued(ofKey:)).1
+        try self.scan(Tables.chunkQueues.prefix(.underReplicated)).next()?.fields().1
     }
 
     func hasPendingCopies(_ node: NodeID) throws(StoreError) -> Bool {
-        let cursor = self.scan(
-            CatalogFamilies.rows, CatalogKeys.pendingCopies(of: node, after: nil))
-        return try cursor.next() != nil
+        try self.contains(Tables.pendingCopies.prefix(node))
     }
 
     func pendingCopies(_ list: ListPendingCopies) throws(StoreError) -> PendingCopyPage {
         let asOf = try self.applied()?.index ?? .zero
-        let cursor = self.scan(
-            CatalogFamilies.rows, CatalogKeys.pendingCopies(of: list.node, after: list.after))
+        let after = list.after.map { (list.node, $0.copyCount, $0.key) }
+        let cursor = self.scan(Tables.pendingCopies.prefix(list.node).after(after))
         let copies = try PageBudget(max(1, list.limit), in: self).page(of: cursor) {
             (pair) throws(StoreError) -> (PendingCopy?, PendingCopyCursor) in
-            let place = try Self.parse(pair.key, with: CatalogKeys.pendingCopyCursor(ofKey:))
+            let (_, copyCount, key) = try pair.fields()
+            let place = PendingCopyCursor(copyCount: copyCount, key: key)
             // If the slot has moved, its new owner instructs the node.
             guard case .owned = try self.ownership(of: place.key.slot),
                 let row = try self.chunk(place.key.name, in: place.key.slot)
@@ -90,18 +82,16 @@ extension CatalogView {
     package func chunkRows(
         after last: ChunkKey?, limit: Int
     ) throws(StoreError) -> ChunkRowPage {
-        let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.chunks(after: last))
+        let cursor = self.scan(Tables.chunks.all.after(last))
         var page = ChunkRowPage()
         for _ in 0..<limit {
             guard let pair = try cursor.next() else {
                 page.next = nil
                 return page
             }
-            let key = try Self.parse(pair.key, with: CatalogKeys.chunk(ofKey:))
+            let key = try pair.fields()
             page.next = key
-            guard case .owned = try self.ownership(of: key.slot) else { continue }
-            page.items.append(
-                (key, try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)))
+            if try self.owns(key.slot) { page.items.append((key, try pair.value())) }
         }
         return page
     }
@@ -115,7 +105,7 @@ extension CatalogView {
 
     /// Returns the last lease, which may have expired.
     package func backupLease() throws(StoreError) -> BackupLease? {
-        try self.row(CatalogFamilies.rows, BackupLease.key)
+        try self.get(Tables.backupLease.key)
     }
 
     /// Returns whether a backup forbids the deletion of chunks.
@@ -125,6 +115,6 @@ extension CatalogView {
 
     /// Returns the record of the last backup, or `nil` if there has been none.
     package func backupStatus() throws(StoreError) -> BackupStatus? {
-        try self.row(CatalogFamilies.rows, BackupStatus.key)
+        try self.get(Tables.backupStatus.key)
     }
 }

@@ -16,31 +16,31 @@ package enum ChunkQueue: UInt8, CaseIterable, Sendable {
 
 extension ChunkRow {
     /// Returns the keys of the row's index entries, which are empty rows in the `rows` family.
-    func indexKeys(of key: ChunkKey) -> [[UInt8]] {
+    func indexKeys(of key: ChunkKey) -> [RowKey<Void>] {
         switch self.lifecycle {
         case .referenced where self.repair == nil: []
         case .referenced: self.repairIndexKeys(of: key)
         case .unreferenced(let since):
-            [CatalogKeys.queued(key, in: .unreferenced, since.time)] + self.repairIndexKeys(of: key)
+            [Tables.chunkQueues[.unreferenced, since.time, key]] + self.repairIndexKeys(of: key)
         case .markedForDeletion(let since):
-            [CatalogKeys.queued(key, in: .markedForDeletion, since.time)]
+            [Tables.chunkQueues[.markedForDeletion, since.time, key]]
                 + self.repairIndexKeys(of: key)
-        case .authorized(let holders): holders.map { CatalogKeys.deletion(of: key, by: $0) }
-        case .deleted(let time): [CatalogKeys.queued(key, in: .deleted, time)]
+        case .authorized(let holders): holders.map { Tables.deletions[$0, key] }
+        case .deleted(let time): [Tables.chunkQueues[.deleted, time, key]]
         }
     }
 
     /// A chunk that is marked for deletion needs no new copies, but its pending deletions remain.
-    private func repairIndexKeys(of key: ChunkKey) -> [[UInt8]] {
+    private func repairIndexKeys(of key: ChunkKey) -> [RowKey<Void>] {
         guard let repair = self.repair else { return [] }
-        var keys = repair.pendingDeletions.map { CatalogKeys.deletion(of: key, by: $0) }
+        var keys = repair.pendingDeletions.map { Tables.deletions[$0, key] }
         guard self.isLive else { return keys }
-        if repair.isUnplaced { keys.append(CatalogKeys.queued(key, in: .unplaced, repair.since)) }
+        if repair.isUnplaced { keys.append(Tables.chunkQueues[.unplaced, repair.since, key]) }
         guard !repair.pendingCopies.isEmpty else { return keys }
-        keys.append(CatalogKeys.queued(key, in: .underReplicated, repair.since))
+        keys.append(Tables.chunkQueues[.underReplicated, repair.since, key])
         // A node must delete its old copy before it creates a new one.
         for node in repair.pendingCopies where !repair.pendingDeletions.contains(node) {
-            keys.append(CatalogKeys.pendingCopy(PendingCopyCursor(self, key), by: node))
+            keys.append(Tables.pendingCopies[node, PendingCopyCursor(self, key).copyCount, key])
         }
         return keys
     }

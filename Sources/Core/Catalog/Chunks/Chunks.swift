@@ -99,18 +99,17 @@ struct Chunks {
     ) {
         guard let fingerprint, row.fingerprint == nil else { return }
         row.fingerprint = fingerprint
-        self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.fingerprint(fingerprint, in: slot), chunk.row)
+        self.entry.put(Tables.fingerprints[slot, fingerprint.bytes], chunk)
     }
 
     /// Removes the chunk from the fingerprint index. This must precede marking it for deletion.
     func removeFingerprint(of key: ChunkKey, _ row: inout ChunkRow) throws(StoreError) {
         guard let fingerprint = row.fingerprint else { return }
         row.fingerprint = nil
-        let place = CatalogKeys.fingerprint(fingerprint, in: key.slot)
+        let place = Tables.fingerprints[key.slot, fingerprint.bytes]
         // Another chunk with the same content may have replaced it in the index.
-        let found = try self.entry.view.row(CatalogFamilies.rows, place, as: ChunkReference.self)
-        if found?.name == key.name { self.entry.delete(CatalogFamilies.rows, place) }
+        let found = try self.entry.view.get(place)
+        if found?.name == key.name { self.entry.delete(place) }
     }
 
     /// Removes a reference. A chunk that loses its last one is queued to be marked for deletion.
@@ -137,12 +136,8 @@ struct Chunks {
 
     /// Writes or deletes a chunk's row, and updates its index entries and the repair ledger.
     func setRow(of key: ChunkKey, to row: ChunkRow?, from before: ChunkRow?) throws(StoreError) {
-        let (entry, rows) = (self.entry, CatalogFamilies.rows)
-        let place = CatalogKeys.chunk(key.name, in: key.slot)
-        if let row { entry.put(rows, place, row.row) } else { entry.delete(rows, place) }
-        let (old, new) = (before?.indexKeys(of: key) ?? [], row?.indexKeys(of: key) ?? [])
-        for indexKey in old where !new.contains(indexKey) { entry.delete(rows, indexKey) }
-        for indexKey in new where !old.contains(indexKey) { entry.put(rows, indexKey, []) }
+        self.entry.put(Tables.chunks[key], row)
+        self.entry.replace(before?.indexKeys(of: key) ?? [], with: row?.indexKeys(of: key) ?? [])
         try self.countRepairs(before.map { RepairCount($0) } ?? RepairCount(), isAdded: false)
         try self.countRepairs(row.map { RepairCount($0) } ?? RepairCount(), isAdded: true)
     }

@@ -23,8 +23,7 @@ package struct ReferenceScan: Sendable {
 
         mutating func contains(_ slot: Slot, by view: CatalogView) throws(StoreError) -> Bool {
             if let known, known.slot == slot { return known.isOwned }
-            var isOwned = false
-            if case .owned = try view.ownership(of: slot) { isOwned = true }
+            let isOwned = try view.owns(slot)
             self.known = (slot, isOwned)
             return isOwned
         }
@@ -45,67 +44,39 @@ package struct ReferenceScan: Sendable {
     ) throws(StoreError) {
         switch self.stage {
         case .manifests(let next):
-            var owned = self.owned
-            defer { self.owned = owned }
-            let last = try Self.scan(
-                view, CatalogFamilies.manifests, KeyRange(start: next, end: nil), limit
-            ) { (pair) throws(StoreError) in
-                let (slot, row) = try Self.manifestRow(pair)
-                guard try owned.contains(slot, by: view) else { return }
-                for chunk in row.chunks { count.addReference(to: chunk, in: slot) }
+            // This reads roots and parts alike.
+            let table = Table<Key2<Slot, TrailingBytes>, ManifestRow>(kind: Tables.manifests.kind)
+            let next = try self.scan(table.all.from(next), of: view, limit) { key, row in
+                for chunk in row.chunks { count.addReference(to: chunk, in: key.0) }
             }
-            self.stage = last.map { .manifests(next: $0 + [0]) } ?? .chunks(next: [])
+            self.stage =
+                next.map { .manifests(next: $0) } ?? .chunks(next: Tables.chunks.all.prefix)
         case .chunks(let next):
-            let all = CatalogKeys.chunks
-            let range = KeyRange(start: next.isEmpty ? all.start : next, end: all.end)
-            var owned = self.owned
-            defer { self.owned = owned }
-            let last = try Self.scan(view, CatalogFamilies.rows, range, limit) {
-                (pair) throws(StoreError) in
-                let (key, row) = try Self.chunkRow(pair)
-                guard try owned.contains(key.slot, by: view) else { return }
-                count.addRow(key, row)
+            let next = try self.scan(Tables.chunks.all.from(next), of: view, limit) {
+                count.addRow($0, $1)
             }
-            self.stage = last.map { .chunks(next: $0 + [0]) } ?? .finished
+            self.stage = next.map { .chunks(next: $0) } ?? .finished
         case .finished: break
         }
     }
 
-    /// Visits up to `limit` rows. Returns the last key, or `nil` at the end of the range.
-    private static func scan(
-        _ view: CatalogView, _ family: Family, _ range: KeyRange, _ limit: Int,
-        _ visit: (KeyValue) throws(StoreError) -> Void
+    /// Reads up to `limit` rows, and visits those in owned slots. Returns the key to continue at,
+    /// or `nil` at the end of the range.
+    private mutating func scan<Key, Value: WireMessage>(
+        _ rows: RowRange<Key, Value>, of view: CatalogView, _ limit: Int,
+        _ visit: (Key.Field, Value) -> Void
     ) throws(StoreError) -> [UInt8]? {
-        let cursor = view.scan(family, range)
+        let cursor = view.scan(rows)
         var last: [UInt8] = []
         for _ in 0..<max(1, limit) {
-            guard let pair = try cursor.next() else { return nil }
-            try visit(pair)
-            last = pair.key
+            guard let row = try cursor.next() else { return nil }
+            let (key, value) = (try row.fields(), try row.value())
+            if let slot = row.key.name.slot, try self.owned.contains(slot, by: view) {
+                visit(key, value)
+            }
+            last = row.key.bytes
         }
-        return last
-    }
-
-    private static func manifestRow(
-        _ pair: KeyValue
-    ) throws(StoreError) -> (Slot, ManifestRow) {
-        do throws(FormatError) {
-            var reader = KeyReader(pair.key)
-            let slot = Slot(rawValue: try reader.read())
-            return (slot, try ManifestRow(decoding: pair.value))
-        } catch {
-            throw .undecodable(pair.key, error)
-        }
-    }
-
-    private static func chunkRow(_ pair: KeyValue) throws(StoreError) -> (ChunkKey, ChunkRow) {
-        do throws(FormatError) {
-            return (
-                try CatalogKeys.chunk(ofKey: pair.key), try ChunkRow(decoding: pair.value)
-            )
-        } catch {
-            throw .undecodable(pair.key, error)
-        }
+        return last + [0]
     }
 }
 

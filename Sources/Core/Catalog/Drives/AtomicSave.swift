@@ -77,16 +77,13 @@ struct AtomicSave {
     /// into a short-lived version, which the next saves would evict.
     private func isTemporary(_ item: Item) throws(StoreError) -> Bool {
         let tree = self.tree
-        let links = KeyRange(prefix: CatalogKeys.links(to: DriveItem(item.number, in: tree.name)))
         guard let file = item.file, file.isShortLived(at: tree.entry.now),
             try !tree.isShared([item], beyond: []),
-            try tree.entry.view.scan(CatalogFamilies.rows, links).next() == nil
+            try !tree.entry.view.contains(Tables.linksByItem.prefix(tree.name, item.number))
         else { return false }
-        let versions = tree.view.versions(of: item.number)
+        let versions = tree.entry.view.scan(Tables.fileVersions.prefix(tree.name, item.number))
         for _ in 0...Self.maxEmptyVersions {
-            guard let row = try versions.next() else { return true }
-            let version: FileVersion = try CatalogView.decode(
-                row.value, of: CatalogFamilies.rows, row.key)
+            guard let version = try versions.next()?.value() else { return true }
             if version.file.head.size > 0 { return false }
         }
         return false

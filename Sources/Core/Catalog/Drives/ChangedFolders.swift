@@ -13,18 +13,18 @@ final class ChangedFolders {
     }
 
     /// The cached folders, by row key.
-    private var folders: [[UInt8]: Folder] = [:]
+    private var folders: [RowKey<Item>: Folder] = [:]
     /// The keys of modified folders, in order of first modification, so that all replicas write
     /// them in the same order.
-    private var changed: [[UInt8]] = []
+    private var changed: [RowKey<Item>] = []
 
-    private var keys: [ItemNumber: [UInt8]] = [:]
+    private var keys: [ItemNumber: RowKey<Item>] = [:]
     private let meter: MeteredReader
 
     init(countingAgainst meter: MeteredReader) { self.meter = meter }
 
     /// Returns a cached folder. It is charged to the row budget like a read of its row.
-    func folder(at key: [UInt8]) throws(StoreError) -> Item? {
+    func folder(at key: RowKey<Item>) throws(StoreError) -> Item? {
         guard let folder = self.folders[key] else { return nil }
         try self.meter.countRow()
         return folder.now
@@ -42,13 +42,13 @@ final class ChangedFolders {
     }
 
     /// Caches a folder that matches its row.
-    func remember(_ folder: Item, at key: [UInt8]) {
+    func remember(_ folder: Item, at key: RowKey<Item>) {
         self.keys[folder.number] = key
         self.folders[key] = Folder(written: folder, now: folder)
     }
 
     /// Records a change, to be written later.
-    func change(_ folder: Item, from before: Item, at key: [UInt8]) {
+    func change(_ folder: Item, from before: Item, at key: RowKey<Item>) {
         var known = self.folders[key] ?? Folder(written: before, now: before)
         if !known.isChanged { self.changed.append(key) }
         self.meter.remainingRows -= 1
@@ -60,7 +60,7 @@ final class ChangedFolders {
     /// Evicts a folder whose row is about to be written or deleted.
     ///
     /// - Returns: The state that is still in the row, or `nil` if the folder isn't cached.
-    func forget(at key: [UInt8]) -> Item? { self.folders.removeValue(forKey: key)?.written }
+    func forget(at key: RowKey<Item>) -> Item? { self.folders.removeValue(forKey: key)?.written }
 
     /// Returns the modified folders and marks them clean. The caller writes their rows.
     func takeChanged() -> [(written: Item, now: Item)] {

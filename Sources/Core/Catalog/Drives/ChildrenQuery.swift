@@ -36,7 +36,7 @@ import Wire
         let locks = try LockView(view, self.drive, drive.row(), at: Timestamp(milliseconds: 0))
         if target.path.isPresent { page.locks = try locks.covering(target.path.items) }
         guard folder.isFolder, self.limit > 0 else { return page }
-        let prefix = CatalogKeys.children(of: folder.number, in: self.drive)
+        let prefix = Tables.children(of: folder.number, in: self.drive)
         // A role on a child may take a lookup for each team.
         let maxCount = CatalogLimits.rowsPerPage / (self.subject.teams.count + 1)
         var budget = PageBudget(min(self.limit, maxCount), in: view)
@@ -45,17 +45,15 @@ import Wire
             $0 + $1.name.utf8.count
         }
         page.children = try budget.page(at: prefix, after: self.after) {
-            (row) throws(StoreError) in try row.decoded(as: Item.self)
+            (row) throws(StoreError) in try row.value()
         }
         if access.role < .manager {
             page.roles = try drive.roles(of: self.subject, on: page.children.items)
                 .filter { $0.value > access.role }
         }
         if self.withSharing, access.role == .manager {
-            page.shared = try drive.items(
-                among: page.children.items, withRows: CatalogKeys.grants(in: self.drive))
-            page.linked = try drive.items(
-                among: page.children.items, withRows: CatalogKeys.links(in: self.drive))
+            page.shared = try drive.items(among: page.children.items, in: Tables.grants)
+            page.linked = try drive.items(among: page.children.items, in: Tables.linksByItem)
         }
         let below = try locks.rows(below: target.path.items).flatMap(\.locks)
         if !below.isEmpty {

@@ -45,14 +45,12 @@ import Wire
         let access = target.access
         guard access.role >= .manager else { throw DriveRefusal.forbidden }
         guard !item.isFolder else { throw DriveRefusal.wrongKind }
-        let cursor = tree.view.versions(of: item.number)
-        cursor.seek(
-            CatalogKeys.fileVersion(self.latest, of: item.number, in: self.drive))
+        let cursor = tree.entry.view.scan(Tables.fileVersions.prefix(tree.name, item.number))
+        cursor.seek(Tables.fileVersions[self.drive, item.number, self.latest])
         var (count, rowsLeft) = (UInt32(0), Self.maxRows)
         var next: VersionID?
         while let row = try cursor.next() {
-            let version: FileVersion = try CatalogView.decode(
-                row.value, of: CatalogFamilies.rows, row.key)
+            let version = try row.value()
             guard (self.oldest...self.latest).contains(version.file.head.version) else { break }
             guard rowsLeft > 0 else {
                 next = version.file.head.version

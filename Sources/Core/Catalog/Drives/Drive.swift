@@ -24,7 +24,7 @@ import Wire
     @Limit(CatalogLimits.rowKeyBytes) var evictionCursor: [UInt8] = []
     /// Files that editors have just renamed to a backup name, oldest first.
     @Limit(AtomicSave.maxBackups) var backups: [AtomicSave.Backup] = []
-    /// The number of locks in `LockRows`. While it is 0, nothing looks for locks.
+    /// The number of locks in `Tables.locks`. While it is 0, nothing looks for locks.
     @Limit(Int(UInt16.max)) var lockCount = 0
     /// When the latest `ExtendAllowance` expires, or `nil` if there was none.
     var allowanceExtendedUntil: Timestamp?

@@ -68,21 +68,3 @@ extension DriveJob {
         return job
     }
 }
-
-/// The running and recent jobs of users.
-enum DriveJobRows: SlotRowKind {
-    static let section: UInt8 = 33
-    static let firstByte: CatalogKeys.Kind? = .driveJob
-    static let isIndexed = true
-
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        Lifespan(from: try DriveJob(decoding: value).updated, for: CatalogLimits.jobLifetime)
-            .stamped()
-    }
-
-    /// Lets a stalled job be resumed.
-    static func restamp(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
-        let job: DriveJob = try CatalogView.decode(value, of: self.family, key)
-        try entry.slotRows.set(Self.self, key, to: job.recorded(at: entry.now).encoded)
-    }
-}

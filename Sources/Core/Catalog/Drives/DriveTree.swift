@@ -16,11 +16,11 @@ package final class DriveTree {
     private var isDriveChanged = false
     /// Whether any item or grant has changed.
     private var isChanged = false
-    /// A change number that this entry has given to an item. See `ChangeTimeRows`.
+    /// A change number that this entry has given to an item. See `Tables.changeTimes`.
     private var newChange: VersionID?
     private let folders: ChangedFolders
     private let grants: GrantCache
-    /// The entries that are no longer the newest change of some folder. See `HistoryIDRows`.
+    /// The entries that are no longer the newest change of some folder. See `Tables.historyIDs`.
     private var superseded: Set<VersionID> = []
     /// The remainder of this entry's row budget for `HistoryAllowance`.
     var evictionRowsLeft = HistoryAllowance.maxRowsPerEntry
@@ -47,12 +47,9 @@ package final class DriveTree {
         let bucket = Bucket(
             name: name, version: entry.version, owner: user.owner, created: entry.now,
             wrappedKey: wrappedKey, isDrive: true)
-        entry.setBucket(name, bucket)
-        try entry.secrets.count(wrappedKey, isAdded: true)
-        entry.put(CatalogFamilies.rows, CatalogKeys.bucket(name, of: user.owner), [])
+        try entry.add(Tables.buckets[name], bucket)
         entry.invalidate(.bucket(name))
-        entry.put(
-            CatalogFamilies.rows, CatalogKeys.drive(name), Drive(quotaBytes: quotaBytes).encoded)
+        entry.put(Tables.drives[name], Drive(quotaBytes: quotaBytes))
         try entry.tree(of: name)?.write(
             Item(
                 .root, in: .none, .root, at: entry.now, by: user, entry.version,
@@ -83,9 +80,9 @@ package final class DriveTree {
     func isShared(_ folders: [Item], beyond others: [Item]) throws(StoreError) -> Bool {
         let known = Set(others.map(\.number))
         for folder in folders where !known.contains(folder.number) {
-            let grants = CatalogKeys.grants(on: folder.number, in: self.name)
-            let cursor = self.entry.view.scan(CatalogFamilies.rows, KeyRange(prefix: grants))
-            if try cursor.next() != nil { return true }
+            if try self.entry.view.contains(Tables.grants.prefix(self.name, folder.number)) {
+                return true
+            }
         }
         return false
     }
@@ -100,7 +97,7 @@ package final class DriveTree {
             isFolder: item.isFolder, sharedBy: user, change: self.entry.version)
         self.isChanged = true
         self.grants.forget(item.number)
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.shareNotice(notice), notice.encoded)
+        self.entry.put(notice.key, notice)
     }
 
     /// Returns the item's display name. The root is named after the drive.
@@ -145,16 +142,17 @@ package final class DriveTree {
         try self.allowance.evict(toFit: 0)
         self.writeFolders()
         for change in exchange(&self.superseded, with: []).sorted() {
-            try HistoryIDRows.keep(change, in: self.name, self.entry)
+            try self.entry.set(Tables.historyIDs[self.name, change], to: self.entry.now)
         }
         if let change = self.newChange.take() {
-            try ChangeTimeRows.add(change, in: self.name, self.entry)
+            let now = self.entry.now
+            try self.entry.add(Tables.changeTimes[self.name, now, change.entry], now)
         }
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
         self.isChanged = false
         guard self.isDriveChanged else { return }
         self.isDriveChanged = false
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.drive(self.name), self.drive.encoded)
+        self.entry.put(Tables.drives[self.name], self.drive)
     }
 
     func writeFolders() {
@@ -181,46 +179,40 @@ package final class DriveTree {
 
     private func replace(_ before: Item?, with item: Item) {
         let written = before.map {
-            self.folders.forget(at: CatalogKeys.item($0.location, in: self.name)) ?? $0
+            self.folders.forget(at: Tables.items[self.name, $0.location]) ?? $0
         }
         self.writeRows(item, written)
-        if item.isFolder {
-            self.folders.remember(item, at: CatalogKeys.item(item.location, in: self.name))
-        }
+        if item.isFolder { self.folders.remember(item, at: Tables.items[self.name, item.location]) }
     }
 
     private func writeRows(_ item: Item, _ before: Item?) {
         self.isChanged = true
-        let (entry, rows) = (self.entry, CatalogFamilies.rows)
+        let entry = self.entry
         if let before, item.isFolder, before.change.entry != item.change.entry || !item.isPresent {
             self.superseded.insert(before.change.firstOfEntry)
         }
         let location = item.location
         if before?.location != location {
-            if let before { entry.delete(rows, CatalogKeys.item(before.location, in: self.name)) }
-            entry.put(rows, CatalogKeys.itemLocation(item.number, in: self.name), location.encoded)
+            if let before { entry.delete(Tables.items[self.name, before.location]) }
+            entry.put(Tables.itemLocations[self.name, item.number], location)
         }
-        entry.put(rows, CatalogKeys.item(location, in: self.name), item.encoded)
-        let (old, new) = (before.map { self.indexKeys(of: $0) } ?? [], self.indexKeys(of: item))
-        for indexKey in old where !new.contains(indexKey) { entry.delete(rows, indexKey) }
-        for indexKey in new where !old.contains(indexKey) { entry.put(rows, indexKey, []) }
+        entry.put(Tables.items[self.name, location], item)
+        entry.replace(before.map { self.indexKeys(of: $0) } ?? [], with: self.indexKeys(of: item))
     }
 
     private func delete(_ item: Item) {
-        let (entry, rows) = (self.entry, CatalogFamilies.rows)
-        let key = CatalogKeys.item(item.location, in: self.name)
+        let entry = self.entry
+        let key = Tables.items[self.name, item.location]
         let written = self.folders.forget(at: key) ?? item
-        entry.delete(rows, key)
-        entry.delete(rows, CatalogKeys.itemLocation(item.number, in: self.name))
-        for indexKey in self.indexKeys(of: written) { entry.delete(rows, indexKey) }
+        entry.delete(key)
+        entry.delete(Tables.itemLocations[self.name, item.number])
+        for indexKey in self.indexKeys(of: written) { entry.delete(indexKey) }
     }
 
-    private func indexKeys(of item: Item) -> [[UInt8]] {
+    private func indexKeys(of item: Item) -> [RowKey<Void>] {
         guard let expires = item.expires else { return item.index(in: self.name) }
-        let row = SlotRowName(
-            section: SlotSection(of: ItemRows.self),
-            key: CatalogKeys.item(item.location, in: self.name))
-        return item.index(in: self.name) + [CatalogKeys.expiry(row, at: expires.end)]
+        let row = Tables.items[self.name, item.location].name
+        return item.index(in: self.name) + expires.indexKeys(of: row)
     }
 
     // MARK: Changing the tree
@@ -248,8 +240,7 @@ package final class DriveTree {
             var folder = before
             folder.content = .folder(sums)
             folder.recordChange(below: self.entry.version)
-            let key = CatalogKeys.item(folder.location, in: self.name)
-            self.folders.change(folder, from: before, at: key)
+            self.folders.change(folder, from: before, at: Tables.items[self.name, folder.location])
             marked.append(folder)
             (difference.heightBefore, difference.height) = (height, folder.height)
         }
@@ -334,12 +325,8 @@ package final class DriveTree {
         let tombstone = ItemTombstone(
             number: item.number, name: item.name, time: self.entry.now, change: self.entry.version,
             placed: item.placedChange, isFromTrash: !item.isPresent)
-        let key = CatalogKeys.itemTombstone(
-            tombstone.change, item.number, from: item.folder, self.name)
-        let row = SlotRowName(section: SlotSection(of: ItemTombstoneRows.self), key: key)
-        let expires = tombstone.time + CatalogLimits.itemTombstoneLifetime
-        self.entry.put(CatalogFamilies.rows, key, tombstone.encoded)
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.expiry(row, at: expires), [])
+        let key = Tables.tombstones[self.name, item.folder, (tombstone.change, item.number)]
+        try self.entry.add(key, tombstone)
     }
 
     /// Saves a file's current content as an old version, before it is overwritten.
@@ -398,46 +385,41 @@ package final class DriveTree {
 
     /// Deletes the rows that depend on an item. Returns `false` if the budget ran out first.
     private func deleteContents(of item: Item, _ left: inout Int) throws(StoreError) -> Bool {
-        let (view, rows) = (self.entry.view, CatalogFamilies.rows)
-        let versions = self.view.versions(of: item.number)
+        let view = self.entry.view
+        let versions = view.scan(Tables.fileVersions.prefix(self.name, item.number))
         while let row = try versions.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
             try self.allowance.deleteVersion(at: row.key)
         }
-        let grants = view.scan(
-            rows, KeyRange(prefix: CatalogKeys.grants(on: item.number, in: self.name)))
+        let grants = view.scan(Tables.grants.prefix(self.name, item.number))
         while let row = try grants.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            try self.entry.slotRows.set(GrantRows.self, row.key, to: nil)
-            let grant: Grant = try CatalogView.decode(row.value, of: rows, row.key)
-            let recipient = try CatalogKeys.grant(ofKey: row.key).1
-            self.notify(recipient, of: nil, on: item, by: grant.grantedBy)
+            try self.entry.set(row.key, to: nil)
+            self.notify(try row.fields().2, of: nil, on: item, by: try row.value().grantedBy)
         }
         for link in try view.links(to: DriveItem(item.number, in: self.name)) {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            try DriveLinkRows.delete([link], in: self.entry)
+            try DriveLink.delete([link], in: self.entry)
         }
         if let file = item.file {
             try self.entry.manifests.releaseManifest(of: file.head, in: self.name)
             return true
         }
-        let items = view.scan(
-            rows, KeyRange(prefix: CatalogKeys.items(of: item.number, in: self.name)))
+        let items = view.scan(Tables.contents(of: item.number, in: self.name))
         while let row = try items.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
             // Each child is purged separately, since a subtree may exceed one command's budget.
-            self.markPurged(try CatalogView.decode(row.value, of: rows, row.key))
+            self.markPurged(try row.value())
         }
-        let tombstones = view.scan(
-            rows, KeyRange(prefix: CatalogKeys.itemTombstones(from: item.number, self.name)))
+        let tombstones = view.scan(Tables.tombstones.prefix(self.name, item.number))
         while let row = try tombstones.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            try self.entry.slotRows.set(ItemTombstoneRows.self, row.key, to: nil)
+            try self.entry.set(row.key, to: nil)
         }
         return true
     }

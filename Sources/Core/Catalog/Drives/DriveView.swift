@@ -13,17 +13,8 @@ import Primitives
     /// The owner, if it has been read already.
     @Label("ownedBy") private var knownOwner: OwnerID?
 
-    /// Decodes the drive's name from the key of any of its rows.
-    static func name(ofRow key: [UInt8]) throws(StoreError) -> BucketName {
-        do throws(FormatError) { return try CatalogKeys.drive(ofRow: key) } catch {
-            throw .corrupt("invalid drive name in key \(Hex.encode(key)): \(error)")
-        }
-    }
-
     /// Returns the drive's row, or `nil` if the drive doesn't exist.
-    package func row() throws(StoreError) -> Drive? {
-        try self.view.row(CatalogFamilies.rows, CatalogKeys.drive(self.name))
-    }
+    package func row() throws(StoreError) -> Drive? { try self.view.get(Tables.drives[self.name]) }
 
     /// Returns the drive's owner, or `nil` if the drive doesn't exist.
     func owner() throws(StoreError) -> OwnerID? {
@@ -92,8 +83,7 @@ import Primitives
     /// Returns a grant, unless it has expired in log time. An idle group's time stands still, but
     /// its leader proposes `ExpireRows` whenever a row is due, which advances it.
     func grant(on item: ItemNumber, to recipient: UserName) throws(StoreError) -> Grant? {
-        let key = CatalogKeys.grant(on: item, to: recipient, in: self.name)
-        let grant = try self.view.row(CatalogFamilies.rows, key, as: Grant.self)
+        let grant = try self.view.get(Tables.grants[self.name, item, recipient])
         guard let expires = grant?.expires, let now = try self.view.applied()?.time else {
             return grant
         }
@@ -106,7 +96,7 @@ import Primitives
         of subject: Subject, on items: [Item]
     ) throws(StoreError) -> [ItemNumber: DriveRole] {
         var roles: [ItemNumber: DriveRole] = [:]
-        for shared in try self.items(among: items, withRows: CatalogKeys.grants(in: self.name)) {
+        for shared in try self.items(among: items, in: Tables.grants) {
             for recipient in [subject.user] + subject.teams.map(\.team) {
                 guard let grant = try self.grant(on: shared, to: recipient) else { continue }
                 let role = min(grant.role, subject.scope?.role ?? grant.role)
@@ -118,21 +108,15 @@ import Primitives
 
     /// Returns the numbers of those `items` that have a row, in ascending order. It seeks from one
     /// such item to the next, so the others cost no lookup.
-    ///
-    /// - Parameter prefix: The part of the rows' keys that precedes the item's number.
-    func items(among items: [Item], withRows prefix: [UInt8]) throws(StoreError) -> [ItemNumber] {
-        let cursor = self.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+    func items<Rest, Value>(
+        among items: [Item], in table: Table<Key3<InBucket, ItemNumber, Rest>, Value>
+    ) throws(StoreError) -> [ItemNumber] {
+        let cursor = self.view.scan(table.prefix(self.name))
         var found: [ItemNumber] = []
         var rest = items.map(\.number).sorted()[...]
         while let next = rest.first {
-            var writer = KeyWriter()
-            writer.write(next.rawValue)
-            cursor.seek(prefix + writer.key)
-            guard let row = try cursor.next() else { break }
-            let number = try CatalogView.parse(row.key) { (key) throws(FormatError) in
-                var reader = KeyReader(Array(key.dropFirst(prefix.count)))
-                return ItemNumber(rawValue: try reader.read())
-            }
+            cursor.seek(table.prefix(self.name, next))
+            guard let number = try cursor.next()?.fields().1 else { break }
             rest = rest.drop { $0 < number }
             if rest.first == number { found.append(rest.removeFirst()) }
         }
@@ -173,13 +157,13 @@ import Primitives
     }
 
     func location(of number: ItemNumber) throws(StoreError) -> ItemLocation? {
-        try self.view.row(CatalogFamilies.rows, CatalogKeys.itemLocation(number, in: self.name))
+        try self.view.get(Tables.itemLocations[self.name, number])
     }
 
     func item(at location: ItemLocation) throws(StoreError) -> Item? {
-        let key = CatalogKeys.item(location, in: self.name)
+        let key = Tables.items[self.name, location]
         if let folder = try self.folders?.folder(at: key) { return folder }
-        let item = try self.view.row(CatalogFamilies.rows, key, as: Item.self)
+        let item = try self.view.get(key)
         if let item, item.isFolder { self.folders?.remember(item, at: key) }
         return item
     }
@@ -225,16 +209,8 @@ import Primitives
     ) throws(StoreError) -> StoredFile? {
         guard let latest = item.file else { return nil }
         guard let version, version != latest.head.version else { return latest }
-        let key = CatalogKeys.fileVersion(version, of: item.number, in: self.name)
-        let older = try self.view.row(CatalogFamilies.rows, key, as: FileVersion.self)
+        let older = try self.view.get(Tables.fileVersions[self.name, item.number, version])
         return older.flatMap { $0.isReadable(by: subject, with: access) ? $0.file : nil }
-    }
-
-    /// Returns a cursor over a file's old versions, newest first.
-    func versions(of item: ItemNumber) -> any OrderedCursor {
-        self.view.scan(
-            CatalogFamilies.rows,
-            KeyRange(prefix: CatalogKeys.fileVersions(of: item, in: self.name)))
     }
 }
 

@@ -36,13 +36,12 @@ import Wire
             let access = try tree.view.access(of: self.subject, to: [root])
         else { return .noSuchBucket }
         guard access.role >= .manager else { return .forbidden }
-        let prefix = CatalogKeys.trash(of: self.drive)
-        let cursor = entry.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+        let cursor = entry.view.scan(Tables.trash.prefix(self.drive))
         // The index is ordered newest first, but a wrong clock can put older deletions on top.
         var hiddenLeft = CatalogLimits.rowsPerResumableStep / 8
         while hiddenLeft > 0, let row = try cursor.next() {
             guard entry.hasSpareRows else { return .trashNotEmpty }
-            guard let item = try tree.view.item(ItemNumber(atEndOf: row.key)),
+            guard let item = try tree.view.item(ItemNumber(atEndOf: row.key.bytes)),
                 case .deleted = item.state
             else { continue }
             // Items deleted before the user got access are kept.

@@ -43,13 +43,13 @@ import Wire
     package func apply(to tree: DriveTree) throws -> Outcome {
         let entry = tree.entry
         try tree.view.require(.viewer, of: self.subject, on: tree.view.find(self.path).items)
-        let key = FenceRows.key(of: self.subject.user, in: self.drive)
-        let others = try entry.view.row(CatalogFamilies.rows, key, as: Fences.self)?.tokens ?? []
+        let key = Tables.fences[self.drive, self.subject.user]
+        let others = try entry.view.get(key)?.tokens ?? []
         let token = FencingToken(writer: self.writer, epoch: entry.version.position)
         let fences = Fences(
             tokens: (others.filter { $0.writer != self.writer } + [token]).suffix(Fences.maxTokens),
             expires: entry.now + Fences.lifetime)
-        try entry.slotRows.set(FenceRows.self, key, to: fences.encoded)
+        try entry.set(key, to: fences)
         return .writerFenced(epoch: token.epoch)
     }
 }
@@ -64,29 +64,11 @@ import Wire
     let expires: Timestamp
 }
 
-enum FenceRows: SlotRowKind {
-    static let section: UInt8 = 41
-    static let firstByte: CatalogKeys.Kind? = .fences
-    static let isIndexed = true
-
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        Lifespan(until: try Fences(decoding: value).expires, for: Fences.lifetime)
-    }
-
-    static func key(of user: UserName, in drive: BucketName) -> [UInt8] {
-        CatalogKeys.key(.fences) {
-            $0.write(bucketPrefix: drive)
-            $0.writeRaw(user.text.utf8)
-        }
-    }
-}
-
 extension DriveTree {
     /// Rolls the running command back if its client has been fenced since sending it.
     func checkFence() throws(StoreError) {
         guard let subject, let token = subject.fencingToken else { return }
-        let key = FenceRows.key(of: subject.user, in: self.name)
-        let fences = try self.entry.view.row(CatalogFamilies.rows, key, as: Fences.self)
+        let fences = try self.entry.view.get(Tables.fences[self.name, subject.user])
         let latest = fences?.tokens.first { $0.writer == token.writer }
         if let latest, token.epoch < latest.epoch { throw self.abort(.fenced) }
     }

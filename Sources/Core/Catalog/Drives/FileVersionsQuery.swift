@@ -33,10 +33,10 @@ import Wire
         let others =
             self.includesReaders
             ? try self.otherReaders(of: target.path.items, in: drive) : nil
-        let prefix = CatalogKeys.fileVersions(of: item.number, in: self.drive)
+        let prefix = Tables.fileVersions.prefix(self.drive, item.number)
         return try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
             (row) throws(StoreError) in
-            var version = try row.decoded(as: FileVersion.self)
+            var version = try row.value()
             guard version.isReadable(by: self.subject, with: target.access) else { return nil }
             guard let others, version.readers.isEmpty else { return version }
             let replaced = version.replacedChange
@@ -55,10 +55,9 @@ import Wire
     ) throws(StoreError) -> [(name: UserName, access: ItemAccess)] {
         var names = try drive.owner().flatMap { UserName($0.text) }.map { [$0] } ?? []
         for item in items {
-            let prefix = CatalogKeys.grants(on: item.number, in: self.drive)
-            let cursor = drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-            while names.count < FileVersion.maxReaders - 1, let row = try cursor.next() {
-                let name = try CatalogKeys.grant(ofKey: row.key).1
+            let cursor = drive.view.scan(Tables.grants.prefix(self.drive, item.number))
+            while names.count < FileVersion.maxReaders - 1, let name = try cursor.next()?.fields().2
+            {
                 if !names.contains(name) { names.append(name) }
             }
         }

@@ -29,11 +29,11 @@ import Wire
     package func answer(in drive: DriveView, from view: CatalogView) throws -> FilesPage {
         let folder = try drive.require(ItemPath(from: self.folder), for: self.subject).item
         guard folder.isFolder else { throw DriveRefusal.noSuchItem }
-        let prefix = CatalogKeys.children(of: folder.number, in: self.drive)
+        let prefix = Tables.children(of: folder.number, in: self.drive)
         let budget = PageBudget(CatalogLimits.listPage, bytes: Self.pageBytes, in: view)
         return try budget.page(at: prefix, after: self.after) {
             (row) throws(StoreError) in
-            let item = try row.decoded(as: Item.self)
+            let item = try row.value()
             let object = try item.file.map { (file) throws(StoreError) in
                 try FoundObject(file.head, in: self.drive, withManifest: true, view)
             }

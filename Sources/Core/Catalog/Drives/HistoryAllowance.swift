@@ -58,11 +58,10 @@ struct HistoryAllowance {
     /// Stores an old version of a file and charges it to the allowance.
     func add(_ version: FileVersion, of item: ItemNumber) throws(StoreError) {
         let (tree, head) = (self.tree, version.file.head)
-        let key = CatalogKeys.fileVersion(head.version, of: item, in: tree.name)
+        let key = Tables.fileVersions[tree.name, item, head.version]
         self.recharge(from: 0, to: version.chargedBytes)
-        try tree.entry.slotRows.add(FileVersionRows.self, key, version.encoded)
-        let row = SlotRowName(section: SlotSection(of: FileVersionRows.self), key: key)
-        let indexKey = CatalogKeys.history(row, since: version.replaced, in: tree.name)
+        try tree.entry.add(key, version)
+        let indexKey = Tables.history[tree.name, version.replaced, key.name].bytes
         if KeyOrder.precedes(indexKey, tree.drive.evictionCursor) {
             tree.drive.evictionCursor = indexKey
         }
@@ -72,23 +71,24 @@ struct HistoryAllowance {
     ///
     /// The next older version may have shared chunks with it that no newer one has, so it inherits
     /// the charge. That changes its row, which is why callers pass a key and not a row they read.
-    func deleteVersion(at key: [UInt8]) throws(StoreError) {
-        let (entry, rows) = (self.tree.entry, CatalogFamilies.rows)
-        guard let version = try entry.view.row(rows, key, as: FileVersion.self) else { return }
+    func deleteVersion(at key: RowKey<FileVersion>) throws(StoreError) {
+        let entry = self.tree.entry
+        guard let version = try entry.view.get(key) else { return }
         let head = version.file.head
         self.recharge(from: version.chargedBytes, to: 0)
         try entry.manifests.releaseManifest(of: head, in: self.tree.name)
-        try entry.slotRows.set(FileVersionRows.self, key, to: nil)
+        try entry.set(key, to: nil)
         entry.invalidateAccess(to: self.tree.name)
-        guard !head.isInline,
-            let row = try entry.view.scan(rows, CatalogKeys.fileVersions(after: key)).next()
-        else { return }
-        var older: FileVersion = try CatalogView.decode(row.value, of: rows, row.key)
+        guard !head.isInline else { return }
+        let (drive, file, id) = try key.fields(in: Tables.fileVersions)
+        let rest = Tables.fileVersions.prefix(drive, file).after((drive, file, id))
+        guard let row = try entry.view.scan(rest).next() else { return }
+        var older = try row.value()
         guard older.sharedBytes > 0 else { return }
         let before = older.chargedBytes
         older.sharedBytes -= min(older.sharedBytes, head.size - min(head.size, version.sharedBytes))
         self.recharge(from: before, to: older.chargedBytes)
-        entry.put(rows, row.key, older.encoded)
+        entry.put(row.key, older)
     }
 
     private func recharge(from old: UInt64, to new: UInt64) {
@@ -103,12 +103,12 @@ struct HistoryAllowance {
         /// The entry's remaining row budget after the plan is carried out.
         var rowsLeft: Int
         /// The keys of the versions to delete.
-        var versions: [[UInt8]] = []
+        var versions: [RowKey<FileVersion>] = []
         var trash: [Item] = []
 
         var isOpen: Bool { self.missingBytes > 0 && self.rowsLeft > 0 }
 
-        mutating func add(_ version: FileVersion, at key: [UInt8]) {
+        mutating func add(_ version: FileVersion, at key: RowKey<FileVersion>) {
             self.versions.append(key)
             self.free(version.chargedBytes, rows: version.rowsToDelete)
         }
@@ -136,15 +136,17 @@ struct HistoryAllowance {
     }
 
     private func addShortLivedVersions(to plan: inout Plan) throws(StoreError) {
-        let cursor = self.scanByAge()
+        let view = self.tree.entry.view
+        let cursor = view.scan(Tables.history.prefix(self.tree.name))
         let start = self.tree.drive.evictionCursor
-        if !start.isEmpty { cursor.seek(start) }
+        if !start.isEmpty { cursor.base.seek(start) }
         while plan.isOpen, let indexed = try cursor.next() {
-            let (row, _) = try self.row(indexedAs: indexed.key, &plan)
-            if let version = try self.version(at: row), version.isShortLived {
-                plan.add(version, at: row.key)
+            self.chargeLookup(to: &plan)
+            let key = try indexed.fields().2.key(in: Tables.fileVersions)
+            if let key, let version = try view.get(key), version.isShortLived {
+                plan.add(version, at: key)
             } else if plan.versions.isEmpty {
-                self.tree.drive.evictionCursor = indexed.key + [0]
+                self.tree.drive.evictionCursor = indexed.key.bytes + [0]
             }
         }
     }
@@ -153,40 +155,23 @@ struct HistoryAllowance {
         guard plan.isOpen else { return }
         // The sums of deleted folders are read from their rows, so flush the cache.
         self.tree.writeFolders()
-        let cursor = self.scanByAge()
-        while plan.isOpen, let indexed = try cursor.next() {
-            let (row, since) = try self.row(indexedAs: indexed.key, &plan)
+        let view = self.tree.entry.view
+        let cursor = view.scan(Tables.history.prefix(self.tree.name))
+        while plan.isOpen, let (_, since, row) = try cursor.next()?.fields() {
+            self.chargeLookup(to: &plan)
             guard self.tree.entry.clock.age(of: since) >= Self.minRetention else { return }
-            if let version = try self.version(at: row) {
-                if !version.isShortLived { plan.add(version, at: row.key) }
-            } else if let item = try self.tree.entry.view.row(
-                CatalogFamilies.rows, row.key, as: Item.self)
-            {
+            if let key = row.key(in: Tables.fileVersions), let version = try view.get(key) {
+                if !version.isShortLived { plan.add(version, at: key) }
+            } else if let key = row.key(in: Tables.items), let item = try view.get(key) {
                 plan.add(item)
             }
         }
     }
 
-    private func scanByAge() -> any OrderedCursor {
-        self.tree.entry.view.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.history(of: self.tree.name)))
-    }
-
-    /// Decodes a history index key, and charges the budget for reading the key and its row.
-    private func row(
-        indexedAs key: [UInt8], _ plan: inout Plan
-    ) throws(StoreError) -> (SlotRowName, since: Timestamp) {
+    /// Charges the budget for reading a key of the history index, and its row.
+    private func chargeLookup(to plan: inout Plan) {
         plan.rowsLeft -= 2
         self.tree.evictionRowsLeft -= 2
-        do throws(FormatError) { return try CatalogKeys.history(ofKey: key) } catch {
-            throw .corrupt("invalid history index key \(Hex.encode(key)): \(error)")
-        }
-    }
-
-    /// Returns the version in a row, or `nil` if the row is an item in the trash.
-    private func version(at row: SlotRowName) throws(StoreError) -> FileVersion? {
-        guard row.section == SlotSection(of: FileVersionRows.self) else { return nil }
-        return try self.tree.entry.view.row(CatalogFamilies.rows, row.key, as: FileVersion.self)
     }
 }
 

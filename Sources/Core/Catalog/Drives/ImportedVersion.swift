@@ -30,10 +30,8 @@ import Wire
     /// Checks that the version can be added to the file. An import never evicts anything.
     func check(size: UInt64, at found: FoundPath, in tree: DriveTree) throws {
         guard let item = found.item else { throw DriveRefusal.noSuchItem }
-        let key = CatalogKeys.fileVersion(self.id, of: item.number, in: tree.name)
-        guard try tree.entry.view.row(CatalogFamilies.rows, key, as: FileVersion.self) == nil else {
-            throw DriveRefusal.nameTaken
-        }
+        let key = Tables.fileVersions[tree.name, item.number, self.id]
+        guard try tree.entry.view.get(key) == nil else { throw DriveRefusal.nameTaken }
         let needed = tree.drive.historyBytes.adding(Int64(clamping: size))
         if needed > tree.drive.quotaBytes ?? .max { throw DriveRefusal.trashFull }
     }

@@ -54,8 +54,9 @@ import Wire
         // This comes first, since the lost history may have created or shared the folder. An
         // ancestor may be purged before the folder is.
         let folders = found.items + [try drive.item(self.folder.start)].compactMap { $0 }
-        for change in self.seen where try !HistoryIDRows.contains(change, in: drive, or: folders) {
-            return .noSuchBucket
+        let newest = folders.map(\.change.firstOfEntry)
+        for change in self.seen.map(\.firstOfEntry) where !newest.contains(change) {
+            if try !view.contains(Tables.historyIDs[self.drive, change]) { return .noSuchBucket }
         }
         guard let folder = found.item, folder.isFolder,
             let access = try drive.access(of: self.subject, to: found.items),
@@ -163,7 +164,7 @@ private struct ChangeWalk {
     mutating func step() throws(StoreError) -> ItemChanges.Entry? {
         guard let position = self.positions.last else { return nil }
         if !position.isPastTombstones {
-            if let tombstone = try self.tombstone(after: position) {
+            if let tombstone = try self.row(of: Tables.tombstones, after: position)?.value() {
                 self.advance(to: tombstone.change, tombstone.number)
                 guard !tombstone.isFromTrash else { return nil }
                 return try self.itemBelowTop(tombstone.number).map { .item($0) }
@@ -209,30 +210,20 @@ private struct ChangeWalk {
         self.positions[self.positions.count - 1].item = item
     }
 
-    private func tombstone(after position: ChangePosition) throws(StoreError) -> ItemTombstone? {
-        let prefix = CatalogKeys.itemTombstones(from: position.folder, self.view.name)
-        let cursor = self.view.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        cursor.seek(
-            CatalogKeys.itemTombstone(
-                position.change, position.item, from: position.folder, self.view.name)
-                + [0])
-        guard let row = try cursor.next() else { return nil }
-        return try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
+    private func row<Value>(
+        of table: Table<Tables.ChangeKey, Value>, after position: ChangePosition
+    ) throws(StoreError) -> ScannedRow<Tables.ChangeKey, Value>? {
+        let last = (self.view.name, position.folder, (position.change, position.item))
+        return try self.view.view.scan(table.prefix(last.0, last.1).after(last)).next()
     }
 
     /// Returns the next item in the folder's change index, and its position there.
     private func item(
         after position: ChangePosition
     ) throws(StoreError) -> (Item, listed: VersionID)? {
-        let prefix = CatalogKeys.itemChanges(of: position.folder, self.view.name)
-        let cursor = self.view.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        cursor.seek(
-            CatalogKeys.itemChange(
-                position.change, position.item, in: position.folder, self.view.name)
-                + [0])
-        guard let row = try cursor.next() else { return nil }
-        guard let item = try self.view.item(ItemNumber(atEndOf: row.key)) else {
-            throw .corrupt("change index key \(Hex.encode(row.key)) refers to a missing item")
+        guard let row = try self.row(of: Tables.itemChanges, after: position) else { return nil }
+        guard let item = try self.view.item(ItemNumber(atEndOf: row.key.bytes)) else {
+            throw .corrupt("change index key \(Hex.encode(row.key.bytes)) refers to a missing item")
         }
         return (item, item.listedChange)
     }

@@ -129,15 +129,13 @@ private struct PathListing {
     private func children(
         of folder: Item, _ path: [UInt8], after last: [UInt8]?, maxCount: Int
     ) throws(StoreError) -> [Child] {
-        let prefix = CatalogKeys.children(of: folder.number, in: self.drive.name)
-        let cursor = self.drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+        let cursor = self.drive.view.scan(Tables.children(of: folder.number, in: self.drive.name))
         var children: [Child] = []
         func shorten() {
             children.sort { $0.path.lexicographicallyPrecedes($1.path) }
             children.removeLast(max(0, children.count - maxCount))
         }
-        while let row = try cursor.next() {
-            let item: Item = try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
+        while let item = try cursor.next()?.value() {
             let path = path + item.name.utf8 + (item.isFolder ? [Self.slash] : [])
             guard self.mayList(path, isFolder: item.isFolder),
                 last.map({ $0.lexicographicallyPrecedes(path) }) ?? true,

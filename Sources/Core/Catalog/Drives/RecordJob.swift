@@ -21,8 +21,8 @@ import Wire
     package var slot: Slot? { self.job.user.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let key = CatalogKeys.job(self.job.id, of: self.job.user)
-        let present = try entry.view.row(CatalogFamilies.rows, key, as: DriveJob.self)
+        let key = Tables.jobs[self.job.user.drive, self.job.id]
+        let present = try entry.view.get(key)
         if let present {
             guard present.updated == self.known, present.state == .running else {
                 return .jobTakenOver
@@ -34,7 +34,7 @@ import Wire
         // Two updates within one millisecond must get different timestamps. The edge's clock must
         // not count: a timestamp in the future would delay the job's recovery until then.
         job.updated = present.map { max(entry.now, $0.updated + .milliseconds(1)) } ?? entry.now
-        try entry.slotRows.set(DriveJobRows.self, key, to: job.encoded)
+        try entry.set(key, to: job)
         return .jobRecorded(at: job.updated)
     }
 }

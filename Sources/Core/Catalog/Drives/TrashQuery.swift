@@ -23,14 +23,12 @@ import Wire
     }
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> TrashPage {
-        let prefix = CatalogKeys.trash(of: self.drive)
-        let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        if let after {
-            cursor.seek(CatalogKeys.trash(after.item, at: after.deleted, in: self.drive) + [0])
-        }
+        let after = self.after.map { (self.drive, $0.deleted, $0.item) }
+        let cursor = view.scan(Tables.trash.prefix(self.drive).after(after))
         return try PageBudget(self.limit, in: view).page(of: cursor) {
             (row) throws(StoreError) in
-            let position = try Self.position(ofKey: row.key, prefixBytes: prefix.count)
+            let (_, deleted, number) = try row.fields()
+            let position = TrashPosition(deleted: deleted, item: number)
             // The ancestors are unavailable if one is permanently deleted or the path is too deep.
             guard let item = try drive.item(position.item),
                 let folders = try drive.folders(above: item),
@@ -39,17 +37,6 @@ import Wire
             else { return (nil, position) }
             return (LocatedItem(item, in: folders, for: access), position)
         }
-    }
-
-    private static func position(ofKey key: [UInt8], prefixBytes: Int) throws(StoreError)
-        -> TrashPosition
-    {
-        var reader = KeyReader(Array(key.dropFirst(prefixBytes)))
-        do throws(FormatError) {
-            let milliseconds: Int64 = try reader.readDescending()
-            return TrashPosition(
-                deleted: Timestamp(milliseconds: milliseconds), item: ItemNumber(atEndOf: key))
-        } catch { throw .corrupt("invalid trash index key \(Hex.encode(key)): \(error)") }
     }
 }
 

@@ -63,7 +63,7 @@ struct TreeWalk {
     /// The positions from the top down to the current folder. Empty at the end.
     private(set) var positions: [TreePosition]
     /// The remaining children of the current folder, or `nil` if it has just changed.
-    private var children: (any OrderedCursor)?
+    private var children: TableCursor<Tables.ItemKey, Item>?
 
     /// - Parameter start: The positions of an earlier walk. Those that are no longer on a path from
     ///   `folder` are dropped.
@@ -80,11 +80,10 @@ struct TreeWalk {
         while let position = self.positions.last {
             let children = self.children ?? self.children(after: position)
             self.children = nil
-            guard let row = try children.next() else {
+            guard let item = try children.next()?.value() else {
                 self.positions.removeLast()
                 continue
             }
-            let item: Item = try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
             self.positions[self.positions.count - 1].after = item.name.key
             if item.isFolder, self.positions.count < CatalogLimits.itemDepth {
                 self.positions.append(TreePosition(folder: item.number))
@@ -96,10 +95,8 @@ struct TreeWalk {
         return nil
     }
 
-    private func children(after position: TreePosition) -> any OrderedCursor {
-        let prefix = CatalogKeys.children(of: position.folder, in: self.drive.name)
-        let cursor = self.drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        if let after = position.after { cursor.seek(prefix + after + [0]) }
-        return cursor
+    private func children(after position: TreePosition) -> TableCursor<Tables.ItemKey, Item> {
+        let rows = Tables.children(of: position.folder, in: self.drive.name)
+        return self.drive.view.scan(rows.after(suffix: position.after))
     }
 }

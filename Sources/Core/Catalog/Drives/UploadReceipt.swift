@@ -15,27 +15,6 @@ import Wire
     package let expires: Timestamp
 }
 
-/// The upload receipts, by folder, uploader and requested name.
-enum UploadReceiptRows: SlotRowKind {
-    static let section: UInt8 = 39
-    static let firstByte: CatalogKeys.Kind? = .uploadReceipt
-    static let isIndexed = true
-
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        Lifespan(until: try UploadReceipt(decoding: value).expires, for: UploadReceipt.lifetime)
-            .stamped()
-    }
-
-    static func key(of name: ItemName, in folder: DriveItem, by user: UserName) -> [UInt8] {
-        CatalogKeys.key(.uploadReceipt) {
-            $0.write(bucketPrefix: folder.drive)
-            $0.write(folder.number.rawValue)
-            $0.writeEscaped(user.text.utf8)
-            $0.writeRaw(name.key)
-        }
-    }
-}
-
 extension PutFile {
     /// Writes a receipt if an uploader stored the file directly in the folder that they named.
     func writeReceipt(for outcome: DriveOutcome, in entry: OpenEntry) throws(StoreError) {
@@ -45,9 +24,8 @@ extension PutFile {
         let folder = DriveItem(self.path.start, in: self.drive)
         let receipt = UploadReceipt(
             file: file.maskingName(as: name), expires: entry.now + UploadReceipt.lifetime)
-        try entry.slotRows.set(
-            UploadReceiptRows.self,
-            UploadReceiptRows.key(of: name, in: folder, by: self.subject.user), to: receipt.encoded)
+        let key = Tables.receipts[folder.drive, folder.number, (self.subject.user, name.key)]
+        try entry.set(key, to: receipt)
     }
 }
 
@@ -69,10 +47,9 @@ extension PutFile {
     package var drive: BucketName { self.folder.drive }
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> UploadReceipt {
-        let key = UploadReceiptRows.key(of: self.name, in: self.folder, by: self.subject.user)
-        guard let receipt = try view.row(CatalogFamilies.rows, key, as: UploadReceipt.self) else {
-            throw DriveRefusal.noSuchItem
-        }
+        let key = Tables.receipts[
+            self.folder.drive, self.folder.number, (self.subject.user, self.name.key)]
+        guard let receipt = try view.get(key) else { throw DriveRefusal.noSuchItem }
         let items = try drive.find(ItemPath(from: self.folder.number)).items
         let rights = try drive.rights(of: self.subject, to: items)
         guard rights?.mayAdd == true else { throw DriveRefusal.forbidden }

@@ -26,7 +26,7 @@ import Wire
         guard keys.count < CatalogLimits.linkKeys else { return .limitReached }
         let envelope = self.key.wrappedPrivateKey
         if let refusal: Outcome = try entry.secrets.refusal(of: envelope) { return refusal }
-        entry.put(CatalogFamilies.rows, CatalogKeys.linkKey(self.key.id), self.key.row)
+        entry.put(Tables.linkKeys[Array(self.key.id.utf8)], self.key)
         try entry.secrets.count(envelope, isAdded: true)
         return .linkKeyAdded
     }

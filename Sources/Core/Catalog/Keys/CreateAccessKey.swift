@@ -29,8 +29,7 @@ import Wire
         }
         let envelope = self.key.wrappedSecret
         if let refusal: Outcome = try entry.secrets.refusal(of: envelope) { return refusal }
-        entry.put(CatalogFamilies.rows, CatalogKeys.accessKey(self.key.id), self.key.row)
-        try entry.secrets.count(envelope, isAdded: true)
+        try entry.add(Tables.accessKeys[self.key.id], self.key)
         return .accessKeyCreated
     }
 }

@@ -16,10 +16,7 @@ import Wire
     package var slot: Slot? { self.id.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        if let present = try entry.view.accessKey(self.id) {
-            try entry.secrets.count(present.wrappedSecret, isAdded: false)
-        }
-        entry.delete(CatalogFamilies.rows, CatalogKeys.accessKey(self.id))
+        try entry.set(Tables.accessKeys[self.id], to: nil)
         return .accessKeyDeleted
     }
 }

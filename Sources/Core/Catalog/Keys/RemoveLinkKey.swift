@@ -17,7 +17,7 @@ import Wire
         if let present = try entry.view.linkKeys().first(where: { $0.id == self.id }) {
             try entry.secrets.count(present.wrappedPrivateKey, isAdded: false)
         }
-        entry.delete(CatalogFamilies.rows, CatalogKeys.linkKey(self.id))
+        entry.delete(Tables.linkKeys[Array(self.id.utf8)])
         entry.invalidate(.linkKeys)
         return .linkKeyRemoved
     }

@@ -25,13 +25,11 @@ struct Secrets {
         self.setMasterKeys(keys)
     }
 
-    func setMasterKeys(_ keys: MasterKeys) {
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.masterKeys, keys.row)
-    }
+    func setMasterKeys(_ keys: MasterKeys) { self.entry.put(Tables.masterKeys.key, keys) }
 
     /// Stores a rewrapped secret. Returns false if the row no longer holds the old one.
     func replace(_ secret: RewrappedSecret) throws(StoreError) -> Bool {
-        let (entry, rows) = (self.entry, CatalogFamilies.rows)
+        let entry = self.entry
         switch secret.place {
         case .bucket(let name):
             guard let bucket = try entry.anyBucket(name), bucket.wrappedKey == secret.old else {
@@ -42,28 +40,25 @@ struct Secrets {
             guard let key = try entry.view.accessKey(id), key.wrappedSecret == secret.old else {
                 return false
             }
-            entry.put(rows, CatalogKeys.accessKey(id), key.with(wrappedSecret: secret.new).row)
+            entry.put(Tables.accessKeys[id], key.with(wrappedSecret: secret.new))
         case .linkKey(let id):
             let keys = try entry.view.linkKeys()
             guard let key = keys.first(where: { $0.id == id }), key.wrappedPrivateKey == secret.old
             else { return false }
-            entry.put(rows, CatalogKeys.linkKey(id), key.with(wrappedPrivateKey: secret.new).row)
+            entry.put(Tables.linkKeys[Array(id.utf8)], key.with(wrappedPrivateKey: secret.new))
         case .firstAccessKey(let id):
             guard let cluster = try entry.view.cluster(), let key = cluster.firstAccessKey,
                 key.id == id, key.wrappedSecret == secret.old
             else { return false }
             let row = Cluster(
                 id: cluster.id, created: cluster.created,
-                firstAccessKey: key.with(wrappedSecret: secret.new)
-            ).row
-            entry.put(rows, CatalogKeys.cluster, row)
+                firstAccessKey: key.with(wrappedSecret: secret.new))
+            entry.put(Tables.cluster.key, row)
         case .twoFactor(let user):
             guard let factor = try entry.view.users.twoFactor(of: user),
                 factor.wrappedSecret == secret.old
             else { return false }
-            entry.put(
-                rows, CatalogKeys.twoFactor(of: user),
-                factor.with(wrappedSecret: secret.new).encoded)
+            entry.put(Tables.twoFactors[user], factor.with(wrappedSecret: secret.new))
         }
         return true
     }

@@ -19,8 +19,7 @@ import Wire
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let key = try entry.view.accessKey(self.id) else { return .noSuchAccessKey }
-        entry.put(
-            CatalogFamilies.rows, CatalogKeys.accessKey(self.id), key.with(self.state).row)
+        entry.put(Tables.accessKeys[self.id], key.with(self.state))
         return .accessKeyStateSet
     }
 }

@@ -15,7 +15,7 @@ struct Links {
         let revoked = try self.entry.view.revokedLinks(
             of: bucket, limit: CatalogLimits.revokedLinksPerBucket)
         for link in revoked {
-            self.entry.delete(CatalogFamilies.rows, CatalogKeys.revokedLink(link, of: bucket))
+            self.entry.delete(Tables.revokedLinks[bucket, link.expirySeconds, link.number])
         }
     }
 }

@@ -22,21 +22,20 @@ import Wire
     package var slot: Slot? { self.bucket.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let rows = CatalogFamilies.rows
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
-        let key = CatalogKeys.revokedLink(self.link, of: self.bucket)
-        guard try entry.view.value(rows, key) == nil else { return .linkRevoked }
+        let key = Tables.revokedLinks[self.bucket, self.link.expirySeconds, self.link.number]
+        guard try !entry.view.contains(key) else { return .linkRevoked }
         guard !entry.links.isLongExpired(self.link) else { return .linkRevoked }
 
         var count = bucket.links.revokedCount
         let oldest = try entry.view.revokedLinks(
             of: self.bucket, limit: CatalogLimits.revokedLinksSwept)
         for link in oldest where entry.links.isLongExpired(link) {
-            entry.delete(rows, CatalogKeys.revokedLink(link, of: self.bucket))
+            entry.delete(Tables.revokedLinks[self.bucket, link.expirySeconds, link.number])
             count -= 1
         }
         guard count < CatalogLimits.revokedLinksPerBucket else { return .limitReached }
-        entry.put(rows, key, [])
+        entry.put(key)
         let links = BucketLinks(
             epoch: bucket.links.epoch, revision: entry.version, revokedCount: count + 1)
         entry.setBucket(self.bucket, bucket.with(links: links))

@@ -19,9 +19,9 @@ struct DriveLocks {
     ///
     /// - Parameter change: Takes the unexpired locks, and returns the new ones.
     /// - Throws: `StoreError.aborted` if the item or the drive would have too many locks.
-    func update(_ key: [UInt8], _ change: ([Lock]) -> [Lock]) throws(StoreError) {
+    func update(_ key: RowKey<ItemLocks>, _ change: ([Lock]) -> [Lock]) throws(StoreError) {
         let (tree, entry) = (self.tree, self.tree.entry)
-        let before = try entry.view.row(CatalogFamilies.rows, key, as: ItemLocks.self)?.locks ?? []
+        let before = try entry.view.get(key)?.locks ?? []
         var after = change(before.filter { !entry.clock.hasEnded($0.lifespan) })
         for (place, lock) in after.enumerated() where lock.refreshed > entry.now {
             after[place].refreshed = entry.now
@@ -32,8 +32,7 @@ struct DriveLocks {
             throw tree.abort(.limitReached)
         }
         tree.drive.lockCount = count
-        try entry.slotRows.set(
-            LockRows.self, key, to: after.isEmpty ? nil : ItemLocks(locks: after).encoded)
+        try entry.set(key, to: after.isEmpty ? nil : ItemLocks(locks: after))
     }
 
     /// Releases some of the locks on an item and its descendants, or in the whole drive if `items`

@@ -68,7 +68,7 @@ import Wire
         let lock = Lock(
             token: token, item: item.number, holder: self.subject.user, terms: terms,
             refreshed: tree.entry.now, expires: tree.entry.now + lifetime, basis: basis)
-        try tree.locks.update(CatalogKeys.locks(on: items, in: self.drive)) { locks in
+        try tree.locks.update(Tables.locks[self.drive, ItemLocks.path(items)]) { locks in
             locks.filter { $0.token != token } + [lock]
         }
         return .lockGranted(lock)

@@ -38,25 +38,18 @@ struct LockView {
         guard !self.isEmpty else { return [] }
         var locks: [Lock] = []
         for index in items.indices {
-            let key = CatalogKeys.locks(on: items[...index], in: self.name)
-            let row = try self.view.row(CatalogFamilies.rows, key, as: ItemLocks.self)
+            let row = try self.view.get(Tables.locks[self.name, ItemLocks.path(items[...index])])
             locks += try self.unexpired(row).filter { $0.terms.isDeep || index == items.count - 1 }
         }
         return locks
     }
 
     /// Returns the rows of an item and its descendants, or of the whole drive if `items` is empty.
-    func rows(below items: [Item]) throws(StoreError) -> [(key: [UInt8], locks: [Lock])] {
+    func rows(below items: [Item]) throws(StoreError) -> [(key: RowKey<ItemLocks>, locks: [Lock])] {
         guard !self.isEmpty else { return [] }
-        let family = CatalogFamilies.rows
-        let range = KeyRange(prefix: CatalogKeys.locks(on: items, in: self.name))
-        let cursor = self.view.scan(family, range)
-        var rows: [(key: [UInt8], locks: [Lock])] = []
-        while let pair = try cursor.next() {
-            let row: ItemLocks = try CatalogView.decode(pair.value, of: family, pair.key)
-            rows.append((pair.key, try self.unexpired(row)))
+        return try self.view.collect(Tables.locks.prefix(self.name, ItemLocks.path(items))) {
+            (row) throws(StoreError) in (row.key, try self.unexpired(row.value()))
         }
-        return rows
     }
 
     /// Returns the locks that cover an item, followed by those on its descendants.

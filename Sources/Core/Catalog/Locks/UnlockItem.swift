@@ -38,7 +38,7 @@ import Wire
                 name: tree.title(of: locked.last ?? target.item), in: self.drive,
                 details: [.user: lock.holder.text])
         }
-        try tree.locks.update(CatalogKeys.locks(on: locked, in: self.drive)) { locks in
+        try tree.locks.update(Tables.locks[self.drive, ItemLocks.path(locked)]) { locks in
             locks.filter { $0.token != self.token }
         }
         return try tree.report(target, as: nil)

@@ -3,7 +3,7 @@
 // store. On the leader, `Catalog.evaluate` turns commands into results and a `RowEntry`, which
 // every replica writes through `Catalog.apply`. `CatalogView` answers queries. Start with `Command`
 // and `Query`, whose implementations are listed in `CommandTable` and `QueryTable`, then follow
-// `PutObject` through `OpenEntry`. `CatalogKeys` defines the key space and `CatalogLimits` the
+// `PutObject` through `OpenEntry`. `Tables` defines the key space and `CatalogLimits` the
 // bounds. `Machine/` holds this core, and every other folder one domain's commands, queries and
 // rows.
 
@@ -111,7 +111,7 @@ package struct Catalog: Sendable {
         _ configuration: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
         var batch = WriteBatch()
-        batch.put(CatalogFamilies.rows, CatalogKeys.configuration, configuration)
+        batch.put(CatalogFamilies.rows, Tables.configuration.key.bytes, configuration)
         let entry = RowEntry(time: AppliedPosition.start.time, batch: batch)
         return try Applied(entry, at: index, term: term, reading: reader)
     }
@@ -126,7 +126,7 @@ package struct Catalog: Sendable {
         let entry = try Self.decode(payload, at: index)
         let position = AppliedPosition(index: index, term: term, time: entry.time, digest: 0)
         var batch = entry.batch
-        batch.put(CatalogFamilies.rows, CatalogKeys.applied, position.row)
+        batch.put(CatalogFamilies.rows, RowSchema.appliedKey, position.row)
         return batch
     }
 
@@ -171,7 +171,7 @@ package struct Applied: Equatable, Sendable {
         ).covering(entry.batch)
         self.invalidations = entry.invalidations
         self.batch = entry.batch
-        self.batch.put(CatalogFamilies.rows, CatalogKeys.applied, self.position.row)
+        self.batch.put(CatalogFamilies.rows, RowSchema.appliedKey, self.position.row)
     }
 }
 

@@ -4,7 +4,7 @@ import OrderedStorage
 /// inline object data and are read one at a time. Separating them keeps either from evicting the
 /// other from the cache.
 package enum CatalogFamilies {
-    /// All rows except heads and manifests; see `CatalogKeys.Kind`.
+    /// All rows except heads and manifests; see `Tables`.
     package static let rows = Family(index: 0, name: "rows")
     /// The current version of each object.
     package static let heads = Family(index: 1, name: "heads")

@@ -24,30 +24,13 @@ package struct CatalogView: Sendable {
     /// The number of rows read so far, or 0 unless the view is `metered`.
     var rowsRead: Int { self.meter.map { .max - $0.remainingRows } ?? 0 }
 
-    /// Reads and decodes a row. Values are validated before they are written, so one that can't be
-    /// decoded is reported as `StoreError.corrupt`.
-    func row<Row: WireMessage>(
-        _ family: Family, _ key: [UInt8], as type: Row.Type = Row.self
-    ) throws(StoreError) -> Row? {
-        guard let value = try self.reader.get(family, key) else { return nil }
-        return try Self.decode(value, of: family, key)
+    func get<Value: WireMessage>(_ key: RowKey<Value>) throws(StoreError) -> Value? {
+        guard let value = try self.reader.get(key.kind.family, key.bytes) else { return nil }
+        return try key.decode(value)
     }
 
-    static func decode<Row: WireMessage>(
-        _ value: [UInt8], of family: Family, _ key: [UInt8], as type: Row.Type = Row.self
-    ) throws(StoreError) -> Row {
-        do throws(FormatError) {
-            return try Row(decoding: value)
-        } catch {
-            throw .corrupt("cannot decode row \(Hex.encode(key)) in \(family.name): \(error)")
-        }
-    }
-
-    /// Parses a row's key, and reports a malformed one as `StoreError.corrupt`.
-    static func parse<Value>(
-        _ key: [UInt8], with body: ([UInt8]) throws(FormatError) -> Value
-    ) throws(StoreError) -> Value {
-        do throws(FormatError) { return try body(key) } catch { throw .undecodable(key, error) }
+    func contains<Value>(_ key: RowKey<Value>) throws(StoreError) -> Bool {
+        try self.reader.get(key.kind.family, key.bytes) != nil
     }
 
     func value(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
@@ -58,11 +41,52 @@ package struct CatalogView: Sendable {
         self.reader.scan(family, range)
     }
 
-    /// Returns the rows with a prefix that follow a key, or all of them.
-    func scan(_ prefix: [UInt8], after key: [UInt8]?) -> any OrderedCursor {
-        let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        if let key { cursor.seek(key + [0]) }
-        return cursor
+    func scan<Key, Value>(_ rows: RowRange<Key, Value>) -> TableCursor<Key, Value> {
+        TableCursor(table: rows.table, base: self.reader.scan(rows.table.kind.family, rows.keys))
+    }
+
+    func contains<Key, Value>(_ rows: RowRange<Key, Value>) throws(StoreError) -> Bool {
+        try self.scan(rows).next() != nil
+    }
+
+    /// Returns the first `limit` results of `read` that aren't `nil`. Omit the limit only where
+    /// `CatalogLimits` bounds the number of rows.
+    func collect<Key, Value, Element>(
+        _ rows: RowRange<Key, Value>, limit: Int = .max,
+        _ read: (ScannedRow<Key, Value>) throws(StoreError) -> Element?
+    ) throws(StoreError) -> [Element] {
+        let cursor = self.scan(rows)
+        var elements: [Element] = []
+        while elements.count < limit, let row = try cursor.next() {
+            if let element = try read(row) { elements.append(element) }
+        }
+        return elements
+    }
+
+    func values<Key, Value: WireMessage>(
+        _ rows: RowRange<Key, Value>, limit: Int = .max
+    ) throws(StoreError) -> [Value] {
+        try self.collect(rows, limit: limit) { (row) throws(StoreError) in try row.value() }
+    }
+
+    /// Returns the first `limit` values that are in slots that the group owns.
+    func ownedValues<Key, Value: WireMessage>(
+        _ rows: RowRange<Key, Value>, limit: Int
+    ) throws(StoreError) -> [Value] {
+        try self.collect(rows, limit: limit) { (row) throws(StoreError) in
+            try self.owns(row.key.name) ? row.value() : nil
+        }
+    }
+
+    /// Returns one page of a table, by slot and name. Skips slots that the group doesn't own, whose
+    /// rows may still be being imported.
+    func ownedPage<Name, Value: WireMessage>(
+        of table: Table<ByName<Name>, Value>, after last: Name?, limit: Int
+    ) throws(StoreError) -> Page<Value, Name> {
+        try PageBudget(limit, in: self).page(of: self.scan(table.all.after(last))) {
+            (row) throws(StoreError) in
+            (try self.owns(row.key.name) ? row.value() : nil, try row.fields())
+        }
     }
 
     /// Answers a query from this view. Only a slot's owner answers for it, so a caller with a stale
@@ -96,154 +120,121 @@ package struct CatalogView: Sendable {
     // Any group.
 
     package func applied() throws(StoreError) -> AppliedPosition? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.applied)
+        try self.get(Tables.applied.key)
     }
 
     package func session(_ id: SessionID) throws(StoreError) -> Session? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.session(id))
+        try self.get(Tables.sessions[id])
     }
 
     package func sessionCount() throws(StoreError) -> UInt64 {
-        try self.counter(CatalogKeys.sessionCount) ?? 0
-    }
-
-    /// Returns the least recently used session and the time of its last use.
-    func oldestSession() throws(StoreError) -> (SessionID, Timestamp)? {
-        let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.sessionAges))
-        guard let pair = try cursor.next() else { return nil }
-        return try Self.parse(pair.key, with: CatalogKeys.session(ofAge:))
+        try self.get(Tables.sessionCount.key)?.value ?? 0
     }
 
     // Data groups.
 
     package func ownership(of slot: Slot) throws(StoreError) -> SlotOwnership? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.slot(slot))
+        try self.get(Tables.slots[slot])
     }
 
     func owns(_ slot: Slot) throws(StoreError) -> Bool {
         if case .owned = try self.ownership(of: slot) { true } else { false }
     }
 
+    func owns(_ row: SlotRowName) throws(StoreError) -> Bool {
+        if let slot = row.slot { try self.owns(slot) } else { false }
+    }
+
     /// Returns the slots in `range` that the group owns or once owned, in ascending order.
     package func ownerships(
         of range: SlotRange
     ) throws(StoreError) -> [(Slot, SlotOwnership)] {
-        let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.slots(range))
-        var known: [(Slot, SlotOwnership)] = []
-        while let pair = try cursor.next() {
-            let slot = try Self.parse(pair.key, with: CatalogKeys.slot(ofKey:))
-            known.append(
-                (slot, try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)))
+        try self.collect(Tables.slots.rows(of: range)) { (row) throws(StoreError) in
+            (try row.fields(), try row.value())
         }
-        return known
     }
 
     package func bucket(_ name: BucketName) throws(StoreError) -> Bucket? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.bucket(name))
+        try self.get(Tables.buckets[name])
     }
 
     package func hasBucket(_ name: BucketName) throws(StoreError) -> Bool {
-        try self.reader.get(CatalogFamilies.rows, CatalogKeys.bucket(name)) != nil
+        try self.contains(Tables.buckets[name])
     }
 
     /// Returns whether the bucket has any object version or delete marker.
     package func hasObjects(_ bucket: BucketName) throws(StoreError) -> Bool {
-        let heads = KeyRange(prefix: CatalogKeys.bucketPrefix(of: bucket))
-        if try self.scan(CatalogFamilies.heads, heads).next() != nil { return true }
-        let versions = KeyRange(prefix: CatalogKeys.versions(of: bucket))
-        return try self.scan(CatalogFamilies.rows, versions).next() != nil
+        if try self.contains(Tables.heads.prefix(bucket)) { return true }
+        return try self.contains(Tables.versions.prefix(bucket))
     }
 
     package func head(
         _ key: ObjectKey, in bucket: BucketName
     ) throws(StoreError) -> ObjectHead? {
-        try self.row(CatalogFamilies.heads, CatalogKeys.head(key, in: bucket))
+        try self.get(Tables.heads[bucket, key.utf8])
     }
 
     package func manifest(
         _ id: ManifestID, in bucket: BucketName
     ) throws(StoreError) -> Manifest? {
-        try self.row(CatalogFamilies.manifests, CatalogKeys.manifest(id, in: bucket))
+        try self.get(Tables.manifests[bucket, id])
     }
 
     /// Returns the number of versions and parts that reference the manifest, which must exist.
     package func references(
         to id: ManifestID, in bucket: BucketName
     ) throws(StoreError) -> UInt64 {
-        try self.counter(CatalogKeys.manifestReferences(id, in: bucket)) ?? 1
+        try self.get(Tables.manifestReferences[bucket, id])?.value ?? 1
     }
 
     package func chunk(_ name: ChunkName, in slot: Slot) throws(StoreError) -> ChunkRow? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.chunk(name, in: slot))
+        try self.get(Tables.chunks[ChunkKey(slot: slot, name: name)])
     }
 
     /// Returns the result of decoding a file's content, or `nil` if it hasn't been decoded yet.
     package func thumbnails(
         of manifest: ManifestID, in drive: BucketName
     ) throws(StoreError) -> ThumbnailRow? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.thumbnail(of: manifest, in: drive))
+        try self.get(Tables.thumbnails[drive, manifest])
     }
 
     package func accessKey(_ id: AccessKeyID) throws(StoreError) -> AccessKey? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.accessKey(id))
+        try self.get(Tables.accessKeys[id])
     }
 
     // The system group.
 
-    package func cluster() throws(StoreError) -> Cluster? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.cluster)
-    }
+    package func cluster() throws(StoreError) -> Cluster? { try self.get(Tables.cluster.key) }
 
-    package func layout() throws(StoreError) -> Layout? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.layout)
-    }
+    package func layout() throws(StoreError) -> Layout? { try self.get(Tables.layout.key) }
 
     package func groupTable() throws(StoreError) -> GroupTable? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.groupTable)
+        try self.get(Tables.groupTable.key)
     }
 
     /// Returns the last applied Raft configuration, or `nil` if the group still has its initial
     /// one.
     package func configuration() throws(StoreError) -> [UInt8]? {
-        try self.reader.get(CatalogFamilies.rows, CatalogKeys.configuration)
+        try self.reader.get(CatalogFamilies.rows, Tables.configuration.key.bytes)
     }
 
     package func node(_ id: NodeID) throws(StoreError) -> NodeRecord? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.node(id))
+        try self.get(Tables.nodes[id])
     }
 
     /// Returns all nodes in ID order.
-    package func nodes() throws(StoreError) -> [NodeRecord] {
-        try self.rows(KeyRange(prefix: CatalogKeys.nodes))
-    }
+    package func nodes() throws(StoreError) -> [NodeRecord] { try self.values(Tables.nodes.all) }
 
     /// Returns all link keys in ID order. Their private keys are wrapped.
-    package func linkKeys() throws(StoreError) -> [LinkKey] {
-        try self.rows(KeyRange(prefix: CatalogKeys.linkKeys))
-    }
+    package func linkKeys() throws(StoreError) -> [LinkKey] { try self.values(Tables.linkKeys.all) }
 
     /// Returns the number of changes to node records, or 0 before bootstrap.
     func nodesVersion() throws(StoreError) -> UInt64 {
-        try self.counter(CatalogKeys.nodesVersion) ?? 0
+        try self.get(Tables.nodesVersion.key)?.value ?? 0
     }
 
     func maxNodeID() throws(StoreError) -> NodeID {
-        NodeID(UInt32(truncatingIfNeeded: try self.counter(CatalogKeys.maxNodeID) ?? 0))
-    }
-
-    private func counter(_ key: [UInt8]) throws(StoreError) -> UInt64? {
-        try self.row(CatalogFamilies.rows, key, as: StoredCount.self)?.value
-    }
-
-    /// Returns all rows in a range. Use it only where `CatalogLimits` bounds their number.
-    func rows<Row: WireMessage>(_ range: KeyRange) throws(StoreError) -> [Row] {
-        let cursor = self.scan(CatalogFamilies.rows, range)
-        var rows: [Row] = []
-        while let pair = try cursor.next() {
-            rows.append(try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key))
-        }
-        return rows
+        NodeID(UInt32(truncatingIfNeeded: try self.get(Tables.maxNodeID.key)?.value ?? 0))
     }
 }
 

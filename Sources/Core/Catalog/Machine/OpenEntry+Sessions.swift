@@ -30,8 +30,7 @@ extension OpenEntry {
         else { return .refused(.malformed) }
 
         if identity.sequence < session.firstUnused, !PlantedBug.applyRetryTwice.isPlanted {
-            let key = CatalogKeys.result(of: identity.session, sequence: identity.sequence)
-            if let stored = try self.view.row(CatalogFamilies.rows, key, as: StoredResult.self) {
+            if let stored = try self.view.get(identity.resultKey) {
                 if stored.sequence == identity.sequence, stored.nonce == identity.nonce {
                     return .duplicate(stored.result)
                 }
@@ -54,10 +53,9 @@ extension OpenEntry {
     }
 
     func record(_ result: CommandResult, of identity: CommandIdentity) {
-        let key = CatalogKeys.result(of: identity.session, sequence: identity.sequence)
         let stored = StoredResult(
             sequence: identity.sequence, nonce: identity.nonce, result: result)
-        self.put(CatalogFamilies.rows, key, stored.row)
+        self.put(identity.resultKey, stored)
     }
 
     /// Opens a session unless it is already open, and returns its first sequence number.
@@ -71,8 +69,7 @@ extension OpenEntry {
             firstSequence: first, firstUnacknowledged: first, firstUnused: first, lastUsed: self.now
         )
         self.sessions[id] = SessionState(session: session, isChanged: true)
-        self.put(
-            CatalogFamilies.rows, CatalogKeys.sessionAge(id, lastUsed: session.lastUsed), [])
+        self.put(Tables.sessionsByLastUse[session.lastUsed, id])
         try self.countSessions(adding: 1)
         return first
     }
@@ -83,7 +80,7 @@ extension OpenEntry {
             guard let state = self.sessions[id], state.isChanged, let session = state.session else {
                 continue
             }
-            self.put(CatalogFamilies.rows, CatalogKeys.session(id), session.row)
+            self.put(Tables.sessions[id], session)
         }
     }
 
@@ -106,9 +103,8 @@ extension OpenEntry {
 
     private func touch(_ id: SessionID, _ session: Session) {
         if .zero..<CatalogLimits.sessionTouchInterval ~= self.now - session.lastUsed { return }
-        self.delete(
-            CatalogFamilies.rows, CatalogKeys.sessionAge(id, lastUsed: session.lastUsed))
-        self.put(CatalogFamilies.rows, CatalogKeys.sessionAge(id, lastUsed: self.now), [])
+        self.delete(Tables.sessionsByLastUse[session.lastUsed, id])
+        self.put(Tables.sessionsByLastUse[self.now, id])
         var session = session
         session.lastUsed = self.now
         self.sessions[id] = SessionState(session: session, isChanged: true)
@@ -119,7 +115,8 @@ extension OpenEntry {
     private func evictSessions() throws(StoreError) {
         var hasCapacity = try self.view.sessionCount() < CatalogLimits.sessionsPerGroup
         for _ in 0..<CatalogLimits.sessionsSweptPerOpening {
-            guard let (id, lastUsed) = try self.view.oldestSession() else { return }
+            let oldest = try self.view.scan(Tables.sessionsByLastUse.all).next()
+            guard let (lastUsed, id) = try oldest?.fields() else { return }
             let isExpired = self.clock.age(of: lastUsed) > CatalogLimits.sessionLifetime
             guard isExpired || !hasCapacity else { return }
             try self.removeSession(id, lastUsed: lastUsed)
@@ -131,17 +128,21 @@ extension OpenEntry {
         _ id: SessionID, lastUsed: Timestamp
     ) throws(StoreError) {
         self.sessions[id] = SessionState(session: nil)
-        self.delete(CatalogFamilies.rows, CatalogKeys.session(id))
-        self.delete(CatalogFamilies.rows, CatalogKeys.sessionAge(id, lastUsed: lastUsed))
-        self.delete(
-            CatalogFamilies.rows, in: KeyRange(prefix: CatalogKeys.results(of: id)))
+        self.delete(Tables.sessions[id])
+        self.delete(Tables.sessionsByLastUse[lastUsed, id])
+        self.delete(CatalogFamilies.rows, in: Tables.results.prefix(id).keys)
         try self.countSessions(adding: -1)
     }
 
     private func countSessions(adding change: Int64) throws(StoreError) {
         let count = Int64(try self.view.sessionCount()) + change
-        self.put(
-            CatalogFamilies.rows, CatalogKeys.sessionCount, StoredCount(UInt64(max(0, count))).row)
+        self.put(Tables.sessionCount.key, StoredCount(UInt64(max(0, count))))
+    }
+}
+
+extension CommandIdentity {
+    fileprivate var resultKey: RowKey<StoredResult> {
+        Tables.results[self.session, UInt16(self.sequence % CatalogLimits.sessionWindow)]
     }
 }
 

@@ -111,12 +111,12 @@ package final class OpenEntry {
     /// Stores the clock, and cuts the backup lease to its lifetime if log time has gone back.
     func setClock(_ clock: GroupClock) throws(StoreError) {
         self.base.clock = clock
-        self.put(CatalogFamilies.rows, GroupClock.key, clock.row)
+        self.put(Tables.clock.key, clock)
         guard let lease = try self.view.backupLease(), lease.lifespan.start > self.now else {
             return
         }
         let cut = BackupLease(holder: lease.holder, expires: self.now + BackupLease.lifetime)
-        self.put(CatalogFamilies.rows, BackupLease.key, cut.row)
+        self.put(Tables.backupLease.key, cut)
     }
 
     /// Performs the commands that have no result yet, stopping if one aborts.
@@ -196,11 +196,11 @@ package final class OpenEntry {
         case nil, .dutyCrash: break
         case .crash: throw .misuse("a planted bug crashes the leader")
         case .endlessLoop: while true { try self.meter.countRow() }
-        case .invalidRow: self.put(CatalogFamilies.rows, CatalogKeys.repairLedger, [])
+        case .invalidRow: self.put(CatalogFamilies.rows, Tables.repairLedger.key.bytes, [])
         case .longKey: self.delete(CatalogFamilies.rows, Array(repeating: 0, count: 1 << 16))
         case .hugeEntry:
             let value = [UInt8](repeating: 0, count: CatalogLimits.entryBytes)
-            self.put(CatalogFamilies.rows, CatalogKeys.configuration, value)
+            self.put(CatalogFamilies.rows, Tables.configuration.key.bytes, value)
         case .failure: throw .corrupt("a planted bug fails the command")
         }
     }
@@ -266,7 +266,7 @@ package final class OpenEntry {
         try self.finishTrees()
         self.writeSessions()
         if let ledger = self.ledger, self.isLedgerChanged {
-            self.put(CatalogFamilies.rows, CatalogKeys.repairLedger, ledger.row)
+            self.put(Tables.repairLedger.key, ledger)
         }
         if self.hasInvalidRow { throw .aborted }
     }
@@ -322,6 +322,33 @@ package final class OpenEntry {
     }
 
     // Writes.
+
+    /// Writes a slot's row and updates its `IndexEntries`. A `nil` value deletes the row.
+    func set<Value: WireMessage>(_ key: RowKey<Value>, to value: Value?) throws(StoreError) {
+        let row = ImportedRow(name: key.name, value: value?.row)
+        guard let bytes = row.value else { return try self.slotRows.replace(row, nil) }
+        try self.slotRows.replace(row, try self.slotRows.indexEntries(ofNew: row.name, bytes))
+    }
+
+    /// Does what `set` does for a key that isn't in use, which saves reading the old value.
+    func add<Value: WireMessage>(_ key: RowKey<Value>, _ value: Value) throws(StoreError) {
+        let (row, bytes) = (key.name, value.row)
+        try self.slotRows.write(row, bytes, try self.slotRows.indexEntries(ofNew: row, bytes))
+    }
+
+    /// Writes a row, or deletes it for `nil`. If it has `IndexEntries`, the caller updates them.
+    func put<Value: WireMessage>(_ key: RowKey<Value>, _ value: Value?) {
+        if let value { self.put(key.kind.family, key.bytes, value.row) } else { self.delete(key) }
+    }
+
+    func put(_ key: RowKey<Void>) { self.put(key.kind.family, key.bytes, []) }
+    func delete<Value>(_ key: RowKey<Value>) { self.delete(key.kind.family, key.bytes) }
+
+    /// Replaces index entries, without touching those that stay.
+    func replace(_ old: [RowKey<Void>], with new: [RowKey<Void>]) {
+        for key in old where !new.contains(key) { self.delete(key) }
+        for key in new where !old.contains(key) { self.put(key) }
+    }
 
     func put(_ family: Family, _ key: [UInt8], _ value: [UInt8]) {
         do throws(FormatError) { try RowSchema.check(value, at: key, in: family) } catch {
@@ -380,12 +407,7 @@ package final class OpenEntry {
 
     func setBucket(_ name: BucketName, _ bucket: Bucket?) {
         self.buckets[name] = bucket
-        let key = CatalogKeys.bucket(name)
-        if let bucket {
-            self.put(CatalogFamilies.rows, key, bucket.row)
-        } else {
-            self.delete(CatalogFamilies.rows, key)
-        }
+        self.put(Tables.buckets[name], bucket)
     }
 
     /// Drops the bucket cache. Call it after changing bucket rows without `setBucket`.
@@ -403,7 +425,7 @@ package final class OpenEntry {
 
     func setOwnership(of slot: Slot, _ ownership: SlotOwnership) {
         self.ownerships[slot] = ownership
-        self.put(CatalogFamilies.rows, CatalogKeys.slot(slot), ownership.row)
+        self.put(Tables.slots[slot], ownership)
     }
 
     /// Returns the repair ledger, including this entry's changes. It is written once, at the end.

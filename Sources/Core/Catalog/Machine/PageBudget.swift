@@ -40,8 +40,9 @@ struct PageBudget {
     /// Fills a page, taking a step for each row.
     ///
     /// - Parameter read: Returns the row's element, or `nil` to skip it, and the cursor after it.
-    func page<Element: WireMessage, Cursor>(
-        of rows: any OrderedCursor, _ read: (KeyValue) throws(StoreError) -> (Element?, Cursor)
+    func page<Element: WireMessage, Cursor, Key, Value>(
+        of rows: TableCursor<Key, Value>,
+        _ read: (ScannedRow<Key, Value>) throws(StoreError) -> (Element?, Cursor)
     ) throws(StoreError) -> Page<Element, Cursor> {
         var (budget, page) = (self, Page<Element, Cursor>())
         while let row = try rows.next() {
@@ -54,18 +55,12 @@ struct PageBudget {
     }
 
     /// Fills a page from the rows whose keys have a prefix.
-    func page<Element: WireMessage>(
-        at prefix: [UInt8], after: [UInt8]?, _ read: (KeyValue) throws(StoreError) -> Element?
+    func page<Element: WireMessage, Key, Value>(
+        at rows: RowRange<Key, Value>, after: [UInt8]?,
+        _ read: (ScannedRow<Key, Value>) throws(StoreError) -> Element?
     ) throws(StoreError) -> Page<Element, KeySuffix> {
-        try self.page(of: self.view.scan(prefix, after: after.map { prefix + $0 })) {
-            (row) throws(StoreError) in (try read(row), KeySuffix(Array(row.key[prefix.count...])))
+        try self.page(of: self.view.scan(rows.after(suffix: after))) { (row) throws(StoreError) in
+            (try read(row), KeySuffix(Array(row.key.bytes[rows.prefix.count...])))
         }
-    }
-}
-
-extension KeyValue {
-    /// Decodes the value of a row in `CatalogFamilies.rows`.
-    func decoded<Row: WireMessage>(as type: Row.Type) throws(StoreError) -> Row {
-        try CatalogView.decode(self.value, of: CatalogFamilies.rows, self.key)
     }
 }

@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Adds and releases manifests. Each has one reference unless a row in `ManifestReferenceRows` says
+/// Adds and releases manifests. Each has one reference unless `Tables.manifestReferences` says
 /// otherwise.
 struct Manifests {
     let entry: OpenEntry
@@ -10,24 +10,20 @@ struct Manifests {
     func add(
         _ content: ObjectContent, as id: ManifestID, in bucket: BucketName
     ) throws(StoreError) {
-        self.entry.put(
-            CatalogFamilies.manifests, CatalogKeys.manifest(id, in: bucket), content.manifest.row)
+        self.entry.put(Tables.manifests[bucket, id], content.manifest)
         try self.entry.chunks.retain(content, in: bucket.slot)
     }
 
     func retain(_ id: ManifestID, in bucket: BucketName) throws(StoreError) {
         let references = try self.entry.view.references(to: id, in: bucket)
-        self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.manifestReferences(id, in: bucket),
-            StoredCount(references + 1).row)
+        self.entry.put(Tables.manifestReferences[bucket, id], StoredCount(references + 1))
     }
 
     func releaseManifest(of head: ObjectHead, in bucket: BucketName) throws(StoreError) {
         guard try self.isLastReference(to: head.manifest, in: bucket) else { return }
         if head.isInline {
             try self.deleteThumbnail(of: head.manifest, in: bucket)
-            self.entry.delete(
-                CatalogFamilies.manifests, CatalogKeys.manifest(head.manifest, in: bucket))
+            self.entry.delete(Tables.manifests[bucket, head.manifest])
         } else {
             try self.delete(head.manifest, in: bucket)
         }
@@ -37,12 +33,12 @@ struct Manifests {
     private func isLastReference(
         to id: ManifestID, in bucket: BucketName
     ) throws(StoreError) -> Bool {
-        let key = CatalogKeys.manifestReferences(id, in: bucket)
+        let key = Tables.manifestReferences[bucket, id]
         switch try self.entry.view.references(to: id, in: bucket) {
         case 0, 1: return true
-        case 2: self.entry.delete(CatalogFamilies.rows, key)
+        case 2: self.entry.delete(key)
         case let references:
-            self.entry.put(CatalogFamilies.rows, key, StoredCount(references - 1).row)
+            self.entry.put(key, StoredCount(references - 1))
         }
         return false
     }
@@ -56,7 +52,7 @@ struct Manifests {
     private func delete(_ id: ManifestID, in bucket: BucketName) throws(StoreError) {
         try self.deleteThumbnail(of: id, in: bucket)
         guard let manifest = try self.entry.view.manifest(id, in: bucket) else { return }
-        self.entry.delete(CatalogFamilies.manifests, CatalogKeys.manifest(id, in: bucket))
+        self.entry.delete(Tables.manifests[bucket, id])
         switch manifest {
         case .inline: break
         case .chunks(let chunks):
@@ -70,19 +66,15 @@ struct Manifests {
     /// Queues parts of a manifest to be released by `SweepManifest`.
     func queueForSweep(_ parts: PartSet, of id: ManifestID, in bucket: BucketName) {
         guard !parts.isEmpty else { return }
-        let name = UnreferencedManifest(unreferenced: self.entry.now, bucket: bucket, manifest: id)
-        self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.unreferencedManifest(name),
-            UnreferencedParts(parts).row)
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.unreferencedManifestAge(name), [])
+        self.entry.put(Tables.unreferenced[bucket, id, self.entry.now], UnreferencedParts(parts))
+        self.entry.put(Tables.unreferencedByAge[self.entry.now, bucket, id])
     }
 
     /// Deletes a part's row and releases its content.
     func delete(
         _ part: ManifestPart, of id: ManifestID, in bucket: BucketName
     ) throws(StoreError) {
-        self.entry.delete(
-            CatalogFamilies.manifests, CatalogKeys.part(part.number, of: id, in: bucket))
+        self.entry.delete(Tables.parts[bucket, id, part.number.rawValue])
         try self.release(part.content, in: bucket)
     }
 

@@ -17,9 +17,9 @@ import Wire
     package var slot: Slot? { self.unreferenced.bucket.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let (name, rows) = (self.unreferenced, CatalogFamilies.rows)
-        let key = CatalogKeys.unreferencedManifest(name)
-        guard var parts = try entry.view.row(rows, key, as: UnreferencedParts.self)?.parts else {
+        let name = self.unreferenced
+        let key = Tables.unreferenced[name.bucket, name.manifest, name.unreferenced]
+        guard var parts = try entry.view.get(key)?.parts else {
             return .manifestSwept(isDone: true)
         }
         // Bound the lookups, not the parts found: a miss costs as much as a hit.
@@ -35,10 +35,10 @@ import Wire
             }
         }
         if parts.isEmpty {
-            entry.delete(rows, key)
-            entry.delete(rows, CatalogKeys.unreferencedManifestAge(name))
+            entry.delete(key)
+            entry.delete(Tables.unreferencedByAge[name.unreferenced, name.bucket, name.manifest])
         } else {
-            entry.put(rows, key, UnreferencedParts(parts).row)
+            entry.put(key, UnreferencedParts(parts))
         }
         return .manifestSwept(isDone: parts.isEmpty)
     }

@@ -49,22 +49,13 @@ import Wire
     }
 }
 
-enum InboxRows: SlotRowKind {
-    static let section: UInt8 = 44
-    static let firstByte: CatalogKeys.Kind? = .inbox
-
-    static func key(of user: UserName) -> [UInt8] {
-        CatalogKeys.key(.inbox) { $0.write(bucketPrefix: user.drive) }
-    }
-}
-
 extension Inbox {
     fileprivate init(of user: UserName, in view: CatalogView) throws(StoreError) {
-        self = try view.row(CatalogFamilies.rows, InboxRows.key(of: user)) ?? Inbox()
+        self = try view.get(Tables.inboxes[user.drive]) ?? Inbox()
     }
 
     fileprivate func write(of user: UserName, in entry: OpenEntry) {
-        entry.put(CatalogFamilies.rows, InboxRows.key(of: user), self.encoded)
+        entry.put(Tables.inboxes[user.drive], self)
         entry.invalidate(.drive(user.drive))
     }
 }

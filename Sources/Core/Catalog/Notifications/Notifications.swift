@@ -19,13 +19,11 @@ struct Notifications {
             time: self.entry.now, first: self.entry.version,
             last: self.entry.version, count: 1)
         let key = new.topic
-        if let queued = try self.entry.view.row(
-            CatalogFamilies.rows, key, as: UserNotification.self)
-        {
+        if let queued = try self.entry.view.get(key) {
             new.addActors(of: queued)
             (new.first, new.count) = (queued.first, queued.count &+ 1)
         }
-        self.entry.put(CatalogFamilies.rows, key, new.encoded)
+        self.entry.put(key, new)
     }
 
     /// Notifies the users whom an entry of a drive's audit log concerns, if any.

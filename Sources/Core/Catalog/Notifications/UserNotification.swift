@@ -43,14 +43,9 @@ import Wire
     static let maxActorBytes = 100
 
     /// The key in the queue. Notifications with the same key are combined.
-    var topic: [UInt8] {
-        CatalogKeys.key(.notification) {
-            $0.write(bucketPrefix: self.origin)
-            $0.writeEscaped(self.recipient.text.utf8)
-            $0.write(self.kind.rawValue)
-            $0.writeEscaped(self.item.drive.text.utf8)
-            $0.write(self.item.number.rawValue)
-        }
+    var topic: RowKey<Self> {
+        let event = (self.kind, self.item.drive, self.item.number)
+        return Tables.notifications[self.origin, self.recipient, event]
     }
 
     mutating func addActors(of earlier: UserNotification) {
@@ -59,12 +54,6 @@ import Wire
         }
         self.actors = Array((self.actors + others).prefix(Self.maxActors))
     }
-}
-
-/// The notifications that haven't reached all their recipients yet.
-enum NotificationRows: SlotRowKind {
-    static let section: UInt8 = 43
-    static let firstByte: CatalogKeys.Kind? = .notification
 }
 
 /// Removes a notification that all its recipients have from the queue.
@@ -83,9 +72,7 @@ enum NotificationRows: SlotRowKind {
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = self.notification.topic
         // If more events have been added since, it is delivered again.
-        if try entry.view.value(CatalogFamilies.rows, key) == self.notification.encoded {
-            entry.delete(CatalogFamilies.rows, key)
-        }
+        if try entry.view.get(key) == self.notification { entry.delete(key) }
         return .noticeConfirmed
     }
 }

@@ -8,23 +8,20 @@ extension CatalogView {
     /// The scan seeks past each common prefix without reading its objects, so a page's cost depends
     /// only on its number of entries and common prefixes.
     package func objects(_ list: ListObjects) throws(StoreError) -> ObjectPage {
-        let bucketPrefix = CatalogKeys.bucketPrefix(of: list.bucket)
-        let cursor = self.scan(CatalogFamilies.heads, KeyRange(prefix: bucketPrefix + list.prefix))
+        let prefixBytes = Tables.heads.prefix(list.bucket).prefix.count
+        let cursor = self.scan(Tables.heads.prefix(list.bucket, list.prefix))
         switch list.start {
         case .beginning: break
-        // The successor of `key` in byte order is `key` followed by a zero byte.
-        case .after(let key): cursor.seek(bucketPrefix + key + [0])
-        case .afterPrefix(let prefix):
-            guard Self.seek(cursor, past: bucketPrefix + prefix) else { return ObjectPage() }
+        case .after(let key): cursor.seek(after: Tables.heads[list.bucket, key])
+        case .afterPrefix(let prefix): cursor.seek(past: Tables.heads.prefix(list.bucket, prefix))
         }
         return try PageBudget(list.limit, in: self).page(of: cursor) { (row) throws(StoreError) in
-            let key = row.key.dropFirst(bucketPrefix.count)
+            let key = row.key.bytes.dropFirst(prefixBytes)
             if let prefix = Self.commonPrefix(of: key, after: list.prefix.count, list.delimiter) {
-                // A successor always exists, because bucket names never contain 0xFF.
-                _ = Self.seek(cursor, past: bucketPrefix + prefix)
+                cursor.seek(past: Tables.heads.prefix(list.bucket, prefix))
                 return (.commonPrefix(prefix), .afterPrefix(prefix))
             }
-            let head: ObjectHead = try Self.decode(row.value, of: CatalogFamilies.heads, row.key)
+            let head = try row.value()
             return (.entry(ListedObject(Array(key), head)), .after(Array(key)))
         }
     }
@@ -32,21 +29,15 @@ extension CatalogView {
     /// Returns one page of an owner's buckets by name, or of all buckets by slot and name. Skips
     /// slots that the group doesn't own.
     package func buckets(_ list: ListBuckets) throws(StoreError) -> Page<Bucket, BucketName> {
-        let budget = PageBudget(list.limit, in: self)
         guard let owner = list.owner else {
-            let after = list.after.map { CatalogKeys.bucket($0) }
-            return try budget.page(of: self.scan(CatalogKeys.buckets, after: after)) {
-                (row) throws(StoreError) in
-                let bucket = try row.decoded(as: Bucket.self)
-                return (try self.owns(bucket.name.slot) ? bucket : nil, bucket.name)
-            }
+            return try self.ownedPage(of: Tables.buckets, after: list.after, limit: list.limit)
         }
-        let prefix = CatalogKeys.buckets(of: owner)
-        let rows = self.scan(prefix, after: list.after.map { CatalogKeys.bucket($0, of: owner) })
-        return try budget.page(of: rows) { (row) throws(StoreError) in
-            let text = String(decoding: row.key.dropFirst(prefix.count), as: UTF8.self)
-            guard let name = BucketName(text), let bucket = try self.bucket(name) else {
-                throw .corrupt("bucket \(text) of \(owner) has an index entry but no row")
+        let rows = Tables.bucketsByOwner.prefix(owner).after(list.after.map { (owner, $0) })
+        return try PageBudget(list.limit, in: self).page(of: self.scan(rows)) {
+            (row) throws(StoreError) in
+            let name = try row.fields().1
+            guard let bucket = try self.bucket(name) else {
+                throw .corrupt("bucket \(name) of \(owner) has an index entry but no row")
             }
             return (try self.owns(name.slot) ? bucket : nil, name)
         }
@@ -57,20 +48,7 @@ extension CatalogView {
     package func accessKeys(
         _ list: ListAccessKeys
     ) throws(StoreError) -> Page<AccessKey, AccessKeyID> {
-        let after = list.after.map { CatalogKeys.accessKey($0) }
-        let rows = self.scan(CatalogKeys.accessKeys, after: after)
-        return try PageBudget(list.limit, in: self).page(of: rows) { (row) throws(StoreError) in
-            let key = try row.decoded(as: AccessKey.self)
-            return (try self.owns(key.id.slot) ? key : nil, key.id)
-        }
-    }
-
-    /// Moves the cursor past every key that begins with `prefix`. Returns false if no key can
-    /// follow.
-    static func seek(_ cursor: any OrderedCursor, past prefix: [UInt8]) -> Bool {
-        guard let next = KeyRange.successor(ofPrefix: prefix) else { return false }
-        cursor.seek(next)
-        return true
+        try self.ownedPage(of: Tables.accessKeys, after: list.after, limit: list.limit)
     }
 
     /// Returns the key up to and including the first delimiter after `prefixBytes`, or `nil` if

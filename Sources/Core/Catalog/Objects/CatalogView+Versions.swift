@@ -30,9 +30,7 @@ extension CatalogView {
         _ name: VersionName, of key: ObjectKey, in bucket: BucketName
     ) throws(StoreError) -> ObjectVersion? {
         guard let id = try self.olderVersion(named: name, of: key.utf8, in: bucket),
-            let version = try self.row(
-                CatalogFamilies.rows, CatalogKeys.version(id, of: key.utf8, in: bucket),
-                as: ObjectVersion.self)
+            let version = try self.get(Tables.versions[bucket, key.utf8, id.place])
         else { return nil }
         // Row keys have only a version's place, so a number from another history, or one that a
         // client has invented, could match another version's row.
@@ -45,10 +43,7 @@ extension CatalogView {
         switch name {
         case .number(let version): version
         case .null:
-            try self.row(
-                CatalogFamilies.rows, CatalogKeys.nullVersion(of: key, in: bucket),
-                as: StoredCount.self
-            ).map { VersionID(position: $0.value) }
+            try self.get(Tables.nullVersions[bucket, key]).map { VersionID(position: $0.value) }
         }
     }
 
@@ -59,21 +54,9 @@ extension CatalogView {
     func latestOlderVersion(
         of key: ObjectKey, in bucket: BucketName, olderThan deleted: VersionID? = nil
     ) throws(StoreError) -> ObjectVersion? {
-        let cursor = self.olderVersions(of: key, in: bucket)
-        if let deleted { cursor.seek(CatalogKeys.version(deleted, of: key.utf8, in: bucket)) }
-        return try Self.next(cursor)
-    }
-
-    private func olderVersions(of key: ObjectKey, in bucket: BucketName) -> any OrderedCursor {
-        let prefix = CatalogKeys.versions(of: key.utf8, in: bucket)
-        return self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-    }
-
-    private static func next(
-        _ cursor: any OrderedCursor
-    ) throws(StoreError) -> ObjectVersion? {
-        guard let pair = try cursor.next() else { return nil }
-        return try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)
+        let cursor = self.scan(Tables.versions.prefix(bucket, key.utf8))
+        if let deleted { cursor.seek(Tables.versions[bucket, key.utf8, deleted.place]) }
+        return try cursor.next()?.value()
     }
 
     /// Returns up to `limit` versions that were superseded by `end`, newest first. If the latest
@@ -82,7 +65,7 @@ extension CatalogView {
     package func expiredVersions(
         of key: ObjectKey, in bucket: BucketName, by end: Timestamp, limit: Int
     ) throws(StoreError) -> [ObjectVersion] {
-        let cursor = self.olderVersions(of: key, in: bucket)
+        let cursor = self.scan(Tables.versions.prefix(bucket, key.utf8))
         let head = try self.head(key, in: bucket)
         var marker: ObjectVersion?
         let isAllDue = head.map { $0.modified <= end } ?? false
@@ -97,7 +80,7 @@ extension CatalogView {
         }
         var expired: [ObjectVersion] = []
         while expired.count < limit {
-            guard let version = try Self.next(cursor) else {
+            guard let version = try cursor.next()?.value() else {
                 if let marker { expired.append(marker) }
                 return expired
             }
@@ -112,30 +95,30 @@ extension CatalogView {
     /// steps, this therefore switches to a binary search on log index, which grows with time.
     private func latestVersion(
         of key: ObjectKey, in bucket: BucketName, createdNoLaterThan end: Timestamp,
-        _ cursor: any OrderedCursor
+        _ cursor: TableCursor<Tables.VersionKey, ObjectVersion>
     ) throws(StoreError) -> ObjectVersion? {
         var later: UInt64 = 0
         for _ in 0..<Self.stepsBeforeSearch {
-            guard let version = try Self.next(cursor) else { return nil }
+            guard let version = try cursor.next()?.value() else { return nil }
             if version.created <= end { return version }
             later = version.id.entry
         }
         func seek(entry: UInt64) {
             let last = VersionID.last(ofEntry: entry)
-            cursor.seek(CatalogKeys.version(last, of: key.utf8, in: bucket))
+            cursor.seek(Tables.versions[bucket, key.utf8, last.place])
         }
         var earlier: UInt64 = 0
         while later - earlier > 1 {
             let middle = earlier + (later - earlier) / 2
             seek(entry: middle)
-            if let version = try Self.next(cursor), version.created > end {
+            if let version = try cursor.next()?.value(), version.created > end {
                 later = version.id.entry
             } else {
                 earlier = middle
             }
         }
         seek(entry: earlier)
-        return try Self.next(cursor)
+        return try cursor.next()?.value()
     }
 
     private static let stepsBeforeSearch = 32
@@ -150,16 +133,13 @@ extension CatalogView {
     ) throws(StoreError) -> (due: [(key: ObjectKey, versions: Int)], next: ObjectKey?) {
         guard let lifetime = bucket.versionLifetime else { return ([], nil) }
         let end = try self.clock(at: reading).date(aged: lifetime)
-        let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.versions(of: bucket.name)))
+        let cursor = self.scan(Tables.versions.prefix(bucket.name))
         var due: [(key: ObjectKey, versions: Int)] = []
         var last = last
         for _ in 0..<limit {
-            if let last {
-                _ = Self.seek(cursor, past: CatalogKeys.versions(of: last.utf8, in: bucket.name))
-            }
+            if let last { cursor.seek(past: Tables.versions.prefix(bucket.name, last.utf8)) }
             guard let pair = try cursor.next() else { return (due, nil) }
-            let key = try Self.object(ofVersion: pair.key)
+            let key = ObjectKey(stored: try pair.fields().1)
             let versions = try self.expiredVersions(
                 of: key, in: bucket.name, by: end,
                 limit: CatalogLimits.versionsPerExpiry
@@ -168,11 +148,6 @@ extension CatalogView {
             last = key
         }
         return (due, last)
-    }
-
-    fileprivate static func object(ofVersion row: [UInt8]) throws(StoreError) -> ObjectKey {
-        ObjectKey(
-            stored: try Self.parse(row, with: CatalogKeys.object(ofVersion:)))
     }
 
     /// Returns one page of a bucket's versions (Amazon S3, ListObjectVersions). Its cost depends
@@ -209,9 +184,9 @@ extension CatalogView {
 /// Merges a bucket's current and noncurrent versions, ordered by key and then newest first.
 private struct VersionIterator {
     private let bucket: BucketName
-    private let bucketPrefix: [UInt8]
-    private let heads: any OrderedCursor
-    private let others: any OrderedCursor
+    private let prefixBytes: Int
+    private let heads: TableCursor<Key2<InBucket, TrailingBytes>, ObjectHead>
+    private let others: TableCursor<Tables.VersionKey, ObjectVersion>
     private var head: (key: [UInt8], head: ObjectHead)?
     private var other: (key: [UInt8], version: ObjectVersion)?
     /// The key of the previous version. Further versions with this key aren't the latest.
@@ -220,21 +195,18 @@ private struct VersionIterator {
     init(_ list: ListVersions, over view: CatalogView) throws(StoreError) {
         let bucket = list.bucket
         self.bucket = bucket
-        self.bucketPrefix = CatalogKeys.bucketPrefix(of: bucket)
-        self.heads = view.scan(
-            CatalogFamilies.heads, KeyRange(prefix: self.bucketPrefix + list.prefix))
-        self.others = view.scan(
-            CatalogFamilies.rows,
-            KeyRange(prefix: CatalogKeys.versions(of: bucket, prefix: list.prefix)))
+        self.prefixBytes = Tables.heads.prefix(bucket).prefix.count
+        self.heads = view.scan(Tables.heads.prefix(bucket, list.prefix))
+        self.others = view.scan(Tables.versions.prefix(bucket, startingWith: list.prefix))
         switch list.start {
         case .beginning: break
         case .afterKey(let key):
-            self.heads.seek(self.bucketPrefix + key + [0])
-            _ = CatalogView.seek(self.others, past: CatalogKeys.versions(of: key, in: bucket))
+            self.heads.seek(after: Tables.heads[bucket, key])
+            self.others.seek(past: Tables.versions.prefix(bucket, key))
         case .after(let key, let name):
             if let id = try view.idOfVersion(name, of: key, in: bucket) {
-                self.heads.seek(self.bucketPrefix + key)
-                self.others.seek(CatalogKeys.version(id, of: key, in: bucket) + [0])
+                self.heads.seek(Tables.heads[bucket, key])
+                self.others.seek(after: Tables.versions[bucket, key, id.place])
                 self.lastKey = key
                 try self.advanceHead()
                 // The previous page normally included the current version. But if the client
@@ -247,8 +219,8 @@ private struct VersionIterator {
             } else {
                 // The `null` version was deleted, so its position is unknown. Restart at the key's
                 // latest version: listing some twice is better than missing some.
-                self.heads.seek(self.bucketPrefix + key)
-                self.others.seek(CatalogKeys.versions(of: key, in: bucket))
+                self.heads.seek(Tables.heads[bucket, key])
+                self.others.seek(Tables.versions.prefix(bucket, key))
             }
         case .afterPrefix(let prefix): self.seek(past: prefix)
         }
@@ -290,27 +262,19 @@ private struct VersionIterator {
     }
 
     private func seek(past prefix: [UInt8]) {
-        // A successor always exists, because bucket names never contain 0xFF.
-        _ = CatalogView.seek(self.heads, past: self.bucketPrefix + prefix)
-        _ = CatalogView.seek(
-            self.others, past: CatalogKeys.versions(of: self.bucket, prefix: prefix))
+        self.heads.seek(past: Tables.heads.prefix(self.bucket, prefix))
+        self.others.seek(past: Tables.versions.prefix(self.bucket, startingWith: prefix))
     }
 
     private mutating func advanceHead() throws(StoreError) {
         self.head = nil
         guard let pair = try self.heads.next() else { return }
-        self.head = (
-            Array(pair.key.dropFirst(self.bucketPrefix.count)),
-            try CatalogView.decode(pair.value, of: CatalogFamilies.heads, pair.key)
-        )
+        self.head = (Array(pair.key.bytes.dropFirst(self.prefixBytes)), try pair.value())
     }
 
     private mutating func advanceOther() throws(StoreError) {
         self.other = nil
         guard let pair = try self.others.next() else { return }
-        self.other = (
-            try CatalogView.object(ofVersion: pair.key).utf8,
-            try CatalogView.decode(pair.value, of: CatalogFamilies.rows, pair.key)
-        )
+        self.other = (try pair.fields().1, try pair.value())
     }
 }

@@ -27,7 +27,7 @@ import Wire
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }
         if current != nil {
-            entry.delete(CatalogFamilies.heads, CatalogKeys.head(self.key, in: self.bucket))
+            entry.delete(Tables.heads[self.bucket, self.key.utf8])
             entry.invalidate(.object(self.bucket, self.key))
         }
         try entry.objects.supersede(current, of: self.key, in: bucket)

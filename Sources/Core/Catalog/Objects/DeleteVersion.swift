@@ -24,7 +24,7 @@ import Wire
         guard try entry.bucket(name) != nil else { return .noSuchBucket }
         let current = try entry.view.head(key, in: name)
         if let current, VersionName(of: current.version) == self.version {
-            entry.delete(CatalogFamilies.heads, CatalogKeys.head(key, in: name))
+            entry.delete(Tables.heads[name, key.utf8])
             try objects.release(current, in: name)
             try objects.restoreLatest(of: key, in: name, olderThan: current.version)
             entry.invalidate(.object(name, key))

@@ -35,7 +35,7 @@ struct Objects {
         throws(StoreError)
     {
         try self.entry.quotas.addUsage(Int64(clamping: head.size), to: bucket)
-        self.entry.put(CatalogFamilies.heads, CatalogKeys.head(key, in: bucket), head.row)
+        self.entry.put(Tables.heads[bucket, key.utf8], head)
         self.entry.invalidate(.object(bucket, key))
     }
 
@@ -61,22 +61,16 @@ struct Objects {
 
     /// Stores a noncurrent version.
     func keep(_ version: ObjectVersion, of key: ObjectKey, in bucket: BucketName) {
-        self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.version(version.id, of: key.utf8, in: bucket),
-            version.encoded)
+        self.entry.put(Tables.versions[bucket, key.utf8, version.id.place], version)
         guard !version.id.isNumbered else { return }
-        self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.nullVersion(of: key.utf8, in: bucket),
-            StoredCount(version.id.position).row)
+        self.entry.put(Tables.nullVersions[bucket, key.utf8], StoredCount(version.id.position))
     }
 
     /// Deletes a noncurrent version's rows without releasing its manifest.
     private func deleteRows(of version: VersionID, of key: ObjectKey, in bucket: BucketName) {
-        self.entry.delete(
-            CatalogFamilies.rows, CatalogKeys.version(version, of: key.utf8, in: bucket))
+        self.entry.delete(Tables.versions[bucket, key.utf8, version.place])
         guard !version.isNumbered else { return }
-        self.entry.delete(
-            CatalogFamilies.rows, CatalogKeys.nullVersion(of: key.utf8, in: bucket))
+        self.entry.delete(Tables.nullVersions[bucket, key.utf8])
     }
 
     /// Deletes a noncurrent version and releases its data.
@@ -97,6 +91,6 @@ struct Objects {
         let latest = try self.entry.view.latestOlderVersion(of: key, in: bucket, olderThan: deleted)
         guard case .object(let head) = latest else { return }
         self.deleteRows(of: head.version, of: key, in: bucket)
-        self.entry.put(CatalogFamilies.heads, CatalogKeys.head(key, in: bucket), head.row)
+        self.entry.put(Tables.heads[bucket, key.utf8], head)
     }
 }

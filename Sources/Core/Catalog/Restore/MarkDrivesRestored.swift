@@ -32,12 +32,11 @@ import Wire
     package var slot: Slot? { self.slots.first }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let rows = CatalogFamilies.rows
-        let cursor = entry.view.scan(rows, SlotSection(of: BucketRows.self).keys(of: self.slots))
-        if let start { cursor.seek(CatalogKeys.bucket(start)) }
+        let cursor = entry.view.scan(Tables.buckets.rows(of: self.slots))
+        if let start { cursor.seek(Tables.buckets[start]) }
         var buckets: [Bucket] = []
         while buckets.count <= Self.maxBuckets, let row = try cursor.next() {
-            buckets.append(try CatalogView.decode(row.value, of: rows, row.key))
+            buckets.append(try row.value())
         }
         for var bucket in buckets.prefix(Self.maxBuckets) where bucket.created != self.time {
             guard try entry.enter(bucket.name.slot), let tree = try entry.tree(of: bucket.name),

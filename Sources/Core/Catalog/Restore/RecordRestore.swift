@@ -22,7 +22,6 @@ import Wire
     package let started: Timestamp
     package internal(set) var isFinished = false
 
-    static let key = [CatalogKeys.Kind.restore.rawValue]
     fileprivate static let maxSourceBytes = 256
 }
 
@@ -44,7 +43,7 @@ import Wire
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if var restore = try entry.view.restore(), restore.source == self.source {
             restore.isFinished = restore.isFinished || self.isFinished
-            entry.put(CatalogFamilies.rows, Restore.key, restore.encoded)
+            entry.put(Tables.restore.key, restore)
             return .restoreRecorded
         }
         guard !self.isFinished, var table = try entry.view.groupTable(), table.moves.isEmpty else {
@@ -53,7 +52,7 @@ import Wire
         table.epoch = Epoch(table.epoch.rawValue &+ 1)
         entry.system.setMoves(in: table)
         let restore = Restore(source: self.source, epoch: table.epoch, started: entry.now)
-        entry.put(CatalogFamilies.rows, Restore.key, restore.encoded)
+        entry.put(Tables.restore.key, restore)
         return .restoreRecorded
     }
 }

@@ -41,23 +41,24 @@ package struct RestorePlan: Sendable {
         func row(_ content: RestoredRow.Content?) -> [RestoredRow] {
             content.map { [RestoredRow(name: name, content: $0, valueBytes: value.count)] } ?? []
         }
-        switch name.section.rawValue {
-        case BucketRows.section: return row(self.content(of: try Bucket(decoding: value)))
-        case AccessKeyRows.section:
+        guard name.section.kind.isRestored else { return [] }
+        switch name.section {
+        case Tables.buckets.section: return row(self.content(of: try Bucket(decoding: value)))
+        case Tables.accessKeys.section:
             let key = try AccessKey(decoding: value)
             let secret = StoredSecret(place: .accessKey(key.id), envelope: key.wrappedSecret)
             return row(.secret(secret) { key.with(wrappedSecret: $0).encoded })
-        case TwoFactorRows.section:
+        case Tables.twoFactors.section:
             let factor = try TwoFactor(decoding: value)
-            let user = try CatalogKeys.user(ofTwoFactor: name.key)
+            let user = try Tables.twoFactors.fields(ofKey: name.key)
             let secret = StoredSecret(place: .twoFactor(user), envelope: factor.wrappedSecret)
             return row(.secret(secret) { factor.with(wrappedSecret: $0).encoded })
-        case ChunkRows.section:
-            let key = try CatalogKeys.chunk(ofKey: name.key)
+        case Tables.chunks.section:
+            let key = try Tables.chunks.fields(ofKey: name.key)
             return row(self.content(of: try ChunkRow(decoding: value), key))
-        case ItemRows.section:
+        case Tables.items.section:
             var item = try Item(decoding: value)
-            let notices = self.notices(for: item, in: try CatalogKeys.drive(ofRow: name.key))
+            let notices = self.notices(for: item, in: try Tables.items.fields(ofKey: name.key).0)
             guard item.number == .root else { return row(.value(value)) + notices }
             item.created = self.started
             return row(.value(item.encoded)) + notices
@@ -67,36 +68,34 @@ package struct RestorePlan: Sendable {
 
     /// Returns a row's new value, or `nil` to omit the row.
     private func value(of name: SlotRowName, _ value: [UInt8]) throws(FormatError) -> [UInt8]? {
-        switch name.section.rawValue {
-        case UserSessionRows.section, LoginApprovalRows.section: return nil
-        // A charge may be for a bucket that the backup lacks. The leaders charge the others again.
-        case BucketChargeRows.section: return nil
-        case DriveRows.section:
+        switch name.section {
+        case Tables.drives.section:
             var drive = try Drive(decoding: value)
-            let charged = self.survey.chargedBytes[try CatalogKeys.drive(ofRow: name.key)] ?? 0
+            let charged = self.survey.chargedBytes[try Tables.drives.fields(ofKey: name.key)] ?? 0
             drive.reservedBytes -= min(drive.reservedBytes, charged)
             return drive.encoded
-        case ManifestRows.section: return try ManifestRow(decoding: value).withoutHolders.encoded
-        case FingerprintRows.section:
+        case Tables.manifests.section:
+            return try ManifestRow(decoding: value).withoutHolders.encoded
+        case Tables.fingerprints.section:
             let chunk = try ChunkReference(decoding: value)
             return self.survey.unreferenced.contains(chunk.name)
                 ? nil : chunk.withoutHolders.encoded
-        case UserRows.section: return self.reconciled(try User(decoding: value)).encoded
-        case TeamRows.section: return self.reconciled(try Team(decoding: value)).encoded
-        case GrantRows.section:
+        case Tables.users.section: return self.reconciled(try User(decoding: value)).encoded
+        case Tables.teams.section: return self.reconciled(try Team(decoding: value)).encoded
+        case Tables.grants.section:
             // Otherwise whoever gets the name later would inherit the grant.
-            let recipient = try RestoreSurvey.Recipient(grantKey: name.key)
-            return self.survey.names.contains(recipient.name) ? value : nil
-        case ShareRows.section:
+            let recipient = try Tables.grants.fields(ofKey: name.key).2
+            return self.survey.names.contains(recipient) ? value : nil
+        case Tables.shares.section:
             let notice = try Share(decoding: value).notice
             let isValid =
                 notice.role == nil || self.survey.grants[notice.item]?[notice.recipient] != nil
                 || self.survey.driveOwners[notice.item.drive] == notice.recipient.owner
             return isValid ? value : nil
-        case ShareNoticeRows.section:
+        case Tables.shareNotices.section:
             let notice = try ShareNotice(decoding: value)
             return self.unlistedGrant(on: notice.item, to: notice.recipient) == nil ? value : nil
-        case DriveJobRows.section:
+        case Tables.jobs.section:
             // A move that resumed could delete its source although the copy is incomplete.
             var job = try DriveJob(decoding: value)
             if job.state == .running {
@@ -166,10 +165,9 @@ package struct RestorePlan: Sendable {
                 name: item.number == .root ? drive.text : item.name.description,
                 isFolder: item.isFolder, sharedBy: grant.grantedBy,
                 change: .last(ofEntry: self.versionFloor))
-            let section = SlotSection(of: ShareNoticeRows.self)
             return RestoredRow(
-                name: SlotRowName(section: section, key: CatalogKeys.shareNotice(notice)),
-                content: .value(notice.encoded), valueBytes: notice.encoded.count)
+                name: notice.key.name, content: .value(notice.encoded),
+                valueBytes: notice.encoded.count)
         }
     }
 }

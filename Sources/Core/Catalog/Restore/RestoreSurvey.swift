@@ -57,60 +57,50 @@ package struct RestoreSurvey: Sendable {
     ) throws(FormatError) {
         if let name = SlotRowName(key: row.key, in: CatalogFamilies.rows) {
             if name.slot.map(isOwned) ?? false { try self.note(name, row.value) }
-        } else if row.key.first == CatalogKeys.Kind.slot.rawValue {
+        } else if row.key.first == Tables.slots.kind.byte {
             guard case .owned(_, let base) = try SlotOwnership(decoding: row.value) else { return }
             self.maxVersionIndex = max(self.maxVersionIndex, applied.rawValue &+ base)
-        } else if row.key.starts(with: CatalogKeys.linkKeys) {
+        } else if row.key.first == Tables.linkKeys.kind.byte {
             let key = try LinkKey(decoding: row.value)
             if key.grant != nil { self.signerKeys.append(key) }
-        } else if row.key == GroupClock.key {
+        } else if row.key == Tables.clock.key.bytes {
             var clock = try GroupClock(decoding: row.value)
             clock.time = self.clock.time
             self.clock.adopt(clock)
-        } else if row.key == VersionTable.key {
+        } else if row.key == Tables.versionTable.key.bytes {
             self.clusterVersion = try VersionTable(decoding: row.value).current
         }
     }
 
     private mutating func note(_ row: SlotRowName, _ value: [UInt8]) throws(FormatError) {
-        switch row.section.rawValue {
-        case UserRows.section:
+        switch row.section {
+        case Tables.users.section:
             let user = try User(decoding: value)
             self.names.insert(user.name)
             for membership in user.teams {
                 self.roles[Member(user: user.name, team: membership.team)] = membership.role
             }
-        case TeamRows.section:
+        case Tables.teams.section:
             let team = try Team(decoding: value)
             self.names.insert(team.name)
             self.listed.formUnion(team.members.map { Member(user: $0.user, team: team.name) })
-        case BucketRows.section:
+        case Tables.buckets.section:
             let bucket = try Bucket(decoding: value)
             if bucket.isDrive { self.driveOwners[bucket.name] = bucket.owner }
-        case GrantRows.section:
-            let recipient = try Recipient(grantKey: row.key)
-            self.grants[recipient.item, default: [:]][recipient.name] = try Grant(decoding: value)
-        case ShareRows.section:
+        case Tables.grants.section:
+            let (drive, item, name) = try Tables.grants.fields(ofKey: row.key)
+            self.grants[DriveItem(item, in: drive), default: [:]][name] = try Grant(decoding: value)
+        case Tables.shares.section:
             let notice = try Share(decoding: value).notice
             self.shares[Recipient(name: notice.recipient, item: notice.item)] = notice.role
-        case BucketChargeRows.section:
-            let drive = try CatalogKeys.drive(ofRow: row.key)
+        case Tables.charges.section:
+            let drive = try Tables.charges.fields(ofKey: row.key)
             self.chargedBytes[drive] = try BucketCharges(decoding: value).totalBytes
-        case ChunkRows.section:
+        case Tables.chunks.section:
             let chunk = try ChunkRow(decoding: value)
             guard chunk.references == 0, chunk.fingerprint != nil else { return }
-            self.unreferenced.insert(try CatalogKeys.chunk(ofKey: row.key).name)
+            self.unreferenced.insert(try Tables.chunks.fields(ofKey: row.key).name)
         case _: break
         }
-    }
-}
-
-extension RestoreSurvey.Recipient {
-    init(grantKey key: [UInt8]) throws(FormatError) {
-        let drive = try CatalogKeys.drive(ofRow: key)
-        do throws(StoreError) {
-            let (number, name) = try CatalogKeys.grant(ofKey: key)
-            self.init(name: name, item: DriveItem(number, in: drive))
-        } catch { throw .invalid(field: "grant key", offset: 0) }
     }
 }

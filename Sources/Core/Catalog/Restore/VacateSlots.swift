@@ -23,7 +23,7 @@ import Wire
             entry.setOwnership(of: slot, .released(epoch, versionFloor: floor))
             tally.remove(slot)
         }
-        entry.put(CatalogFamilies.rows, CatalogKeys.ownedSlots, tally.row)
+        entry.put(Tables.ownedSlots.key, tally)
         entry.invalidate(.slots(self.slots))
         return .vacant
     }

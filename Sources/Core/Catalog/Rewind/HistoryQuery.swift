@@ -34,7 +34,8 @@ import Wire
         let access = target.access
         guard target.item.isFolder else { throw DriveRefusal.noSuchItem }
         // Only change numbers are compared from here on, so a rewind reaches a state that existed.
-        let first = try ChangeTimeRows.entry(after: self.time, in: drive) ?? .max
+        let later = Tables.changeTimes.prefix(self.drive).from((self.drive, self.time, .max))
+        let first = try view.scan(later).next()?.fields().2 ?? .max
         let now = try view.clock().time
         let starts = [target.item.created, access.since?.time ?? target.item.created]
         var page = HistoryPage(
@@ -83,30 +84,10 @@ private struct HistoryWalk {
     mutating func step(into page: inout HistoryPage) throws(StoreError) {
         let last = self.levels.count - 1
         let (position, access, isFile) = self.levels[last]
-        let prefix =
-            isFile
-            ? CatalogKeys.fileVersions(of: position.folder, in: self.drive.name)
-            : position.isPastTombstones
-                ? CatalogKeys.items(of: position.folder, in: self.drive.name)
-                : CatalogKeys.itemTombstones(from: position.folder, self.drive.name)
-        let cursor =
-            self.cursor ?? self.drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        if self.cursor == nil, !position.after.isEmpty {
-            cursor.seek(prefix + position.after + [0])
-        }
+        let (name, folder) = (self.drive.name, position.folder)
         self.budget.step(adding: nil, to: &page.items)
-        guard let row = try cursor.next() else {
-            self.cursor = nil
-            self.levels[last].position = HistoryPosition(
-                folder: position.folder, isPastTombstones: true)
-            if isFile || position.isPastTombstones { self.levels.removeLast() }
-            return
-        }
-        self.cursor = cursor
-        self.levels[last].position.after = Array(row.key[prefix.count...])
         if isFile {
-            let old: FileVersion = try CatalogView.decode(
-                row.value, of: CatalogFamilies.rows, row.key)
+            guard let old = try self.next(Tables.fileVersions.prefix(name, folder)) else { return }
             // An imported version was replaced in another drive.
             if old.readers.isEmpty, old.isReadable(by: self.query.subject, with: access) {
                 let write = HistoryPage.Overwrite(time: old.replaced, saved: old.file.head.modified)
@@ -115,13 +96,12 @@ private struct HistoryWalk {
             return
         }
         if position.isPastTombstones {
-            let item: Item = try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
+            guard let item = try self.next(Tables.contents(of: folder, in: name)) else { return }
             if let access = access.entering(item) { try self.add(item, access, to: &page) }
             return
         }
-        let tombstone: ItemTombstone = try CatalogView.decode(
-            row.value, of: CatalogFamilies.rows, row.key)
-        guard tombstone.change.entry >= page.firstUndone, access.seesHistory(at: tombstone.change)
+        guard let tombstone = try self.next(Tables.tombstones.prefix(name, folder)),
+            tombstone.change.entry >= page.firstUndone, access.seesHistory(at: tombstone.change)
         else {
             return
         }
@@ -129,6 +109,25 @@ private struct HistoryWalk {
         self.budget.step(
             adding: HistoryPage.Tombstone(tombstone, from: position.folder, isPurged: isPurged),
             to: &page.tombstones)
+    }
+
+    /// Reads the row after the current position. At the end of the rows, the walk moves on.
+    private mutating func next<Key, Value: WireMessage>(
+        _ rows: RowRange<Key, Value>
+    ) throws(StoreError) -> Value? {
+        let last = self.levels.count - 1
+        let (position, _, isFile) = self.levels[last]
+        let cursor = self.cursor ?? self.drive.view.scan(rows.after(suffix: position.after)).base
+        guard let row = try TableCursor(table: rows.table, base: cursor).next() else {
+            self.cursor = nil
+            self.levels[last].position = HistoryPosition(
+                folder: position.folder, isPastTombstones: true)
+            if isFile || position.isPastTombstones { self.levels.removeLast() }
+            return nil
+        }
+        self.cursor = cursor
+        self.levels[last].position.after = Array(row.key.bytes[rows.prefix.count...])
+        return try row.value()
     }
 
     private mutating func add(
@@ -160,11 +159,9 @@ private struct HistoryWalk {
     private func version(of file: ItemNumber, before entry: UInt64) throws(StoreError)
         -> FileVersion?
     {
-        let cursor = self.drive.versions(of: file)
-        cursor.seek(
-            CatalogKeys.fileVersion(.last(ofEntry: entry - 1), of: file, in: self.drive.name))
-        guard let row = try cursor.next() else { return nil }
-        return try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key) as FileVersion
+        let cursor = self.drive.view.scan(Tables.fileVersions.prefix(self.drive.name, file))
+        cursor.seek(Tables.fileVersions[self.drive.name, file, .last(ofEntry: entry - 1)])
+        return try cursor.next()?.value()
     }
 }
 

@@ -138,14 +138,14 @@ struct SearchIndex: Sendable {
     private mutating func read(
         _ scan: inout Scan, from drive: DriveView, _ rowsLeft: inout Int
     ) throws(StoreError) -> Bool {
-        let family = CatalogFamilies.rows
-        let cursor = drive.view.scan(family, self.keys(of: scan, in: drive.name))
+        let cursor = drive.view.scan(CatalogFamilies.rows, self.keys(of: scan, in: drive.name))
         if let after = scan.after { cursor.seek(after + [0]) }
         rowsLeft -= Self.lookupCost
         while let row = try cursor.next() {
             switch scan.rows {
             case .children:
-                self.store(try CatalogView.decode(row.value, of: family, row.key), in: scan.folder)
+                let key = RowKey<Item>(kind: Tables.items.kind, bytes: row.key)
+                self.store(try key.decode(row.value), in: scan.folder)
             case .tombstones:
                 if let position = self.positions[ItemNumber(atEndOf: row.key)].map(Int.init),
                     self.entries[position].parent == scan.folder
@@ -179,17 +179,15 @@ struct SearchIndex: Sendable {
     private func keys(of scan: Scan, in drive: BucketName) -> KeyRange {
         let (folder, last) = (self.entries[Int(scan.folder)].number, ItemNumber(rawValue: .max))
         switch scan.rows {
-        case .children: return KeyRange(prefix: CatalogKeys.children(of: folder, in: drive))
+        case .children: return Tables.children(of: folder, in: drive).keys
         case .tombstones:
-            return KeyRange(
-                start: CatalogKeys.itemTombstone(scan.since, last, from: folder, drive),
-                end: KeyRange(prefix: CatalogKeys.itemTombstones(from: folder, drive)).end)
+            let start = (drive, folder, (scan.since, last))
+            return Tables.tombstones.prefix(drive, folder).from(start).keys
         case .changes:
             // A folder's position in the change index may lag behind its change number.
             let since = scan.since.before(entries: CatalogLimits.changeDelay)
-            return KeyRange(
-                start: CatalogKeys.itemChange(since, last, in: folder, drive),
-                end: KeyRange(prefix: CatalogKeys.itemChanges(of: folder, drive)).end)
+            let start = (drive, folder, (since, last))
+            return Tables.itemChanges.prefix(drive, folder).from(start).keys
         }
     }
 

@@ -7,44 +7,27 @@ extension CatalogView {
     package func shareNotices(
         after last: ShareNotice? = nil, limit: Int
     ) throws(StoreError) -> [ShareNotice] {
-        let key = last.map { CatalogKeys.shareNotice($0) }
-        return try self.ownedRows(.shareNotice, after: key, limit: limit) { $0.item.drive.slot }
+        let start = last.map { $0.key.bytes + [0] }
+        return try self.ownedValues(Tables.shareNotices.all.from(start), limit: limit)
     }
 
     /// Returns up to `limit` queued notifications from the slots that the group owns.
     package func queuedNotifications(
         after last: UserNotification? = nil, limit: Int
     ) throws(StoreError) -> [UserNotification] {
-        try self.ownedRows(.notification, after: last?.topic, limit: limit) { $0.origin.slot }
-    }
-
-    private func ownedRows<Row: WireMessage>(
-        _ kind: CatalogKeys.Kind, after key: [UInt8]?, limit: Int, slot: (Row) -> Slot
-    ) throws(StoreError) -> [Row] {
-        let cursor = self.scan([kind.rawValue], after: key)
-        var rows: [Row] = []
-        while rows.count < limit, let pair = try cursor.next() {
-            let row: Row = try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)
-            if case .owned = try self.ownership(of: slot(row)) { rows.append(row) }
-        }
-        return rows
+        let start = last.map { $0.topic.bytes + [0] }
+        return try self.ownedValues(Tables.notifications.all.from(start), limit: limit)
     }
 
     func links(to item: DriveItem) throws(StoreError) -> [DriveLink] {
-        let cursor = self.scan(CatalogKeys.links(to: item), after: nil)
-        var links: [DriveLink] = []
-        while let row = try cursor.next() {
-            links.append(try self.link(indexedAs: row.key, in: item.drive))
+        try self.collect(Tables.linksByItem.prefix(item.drive, item.number)) {
+            (row) throws(StoreError) in try self.link(indexedAs: row.key, in: item.drive)
         }
-        return links
     }
 
     /// Returns the link that a key in the link index refers to.
-    func link(indexedAs key: [UInt8], in drive: BucketName) throws(StoreError) -> DriveLink {
-        guard let token = TokenHash(sha256: Array(key.suffix(TokenHash.bytes))),
-            let link = try self.row(
-                CatalogFamilies.rows, CatalogKeys.driveLink(token, in: drive.slot),
-                as: DriveLink.self)
+    func link(indexedAs key: RowKey<Void>, in drive: BucketName) throws(StoreError) -> DriveLink {
+        guard let link = try self.get(Tables.links[drive.slot, key.bytes.suffix(TokenHash.bytes)])
         else { throw .corrupt("the link index of \(drive) refers to a missing link") }
         return link
     }
@@ -54,11 +37,9 @@ extension CatalogView {
     package func usersWithStalledJobs(
         since time: Timestamp, limit: Int
     ) throws(StoreError) -> [UserName] {
-        let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: [CatalogKeys.Kind.driveJob.rawValue]))
+        let cursor = self.scan(Tables.jobs.all)
         var users: [UserName] = []
-        while users.count < limit, let row = try cursor.next() {
-            let job: DriveJob = try Self.decode(row.value, of: CatalogFamilies.rows, row.key)
+        while users.count < limit, let job = try cursor.next()?.value() {
             guard job.state == .running, job.updated < time, users.last != job.user,
                 case .owned = try self.ownership(of: job.user.slot)
             else { continue }
@@ -68,19 +49,13 @@ extension CatalogView {
     }
 
     func jobs(of user: UserName) throws(StoreError) -> [DriveJob] {
-        let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.jobs(of: user)))
-        var jobs: [DriveJob] = []
-        while let row = try cursor.next() {
-            jobs.append(try Self.decode(row.value, of: CatalogFamilies.rows, row.key))
-        }
-        return jobs
+        try self.values(Tables.jobs.prefix(user.drive))
     }
 
     // MARK: Mounts
 
     func mounts(of user: UserName) throws(StoreError) -> MountTable {
-        try self.row(CatalogFamilies.rows, CatalogKeys.mounts(of: user), as: MountTable.self)
+        try self.get(Tables.mounts[user])
             ?? MountTable(revision: VersionID(rawValue: 0), mounts: [])
     }
 

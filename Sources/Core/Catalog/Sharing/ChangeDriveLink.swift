@@ -24,8 +24,8 @@ import Wire
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
-        let key = CatalogKeys.driveLink(self.token, in: self.drive.slot)
-        guard var link = try entry.view.row(CatalogFamilies.rows, key, as: DriveLink.self),
+        let key = Tables.links[self.drive.slot, self.token.sha256]
+        guard var link = try entry.view.get(key),
             link.item.drive == self.drive
         else { throw DriveRefusal.noSuchItem }
         let target = try tree.view.require(
@@ -38,7 +38,7 @@ import Wire
         guard link != before else {
             return try tree.report(target, as: nil)
         }
-        try entry.slotRows.set(DriveLinkRows.self, key, to: link.encoded)
+        try entry.set(key, to: link)
         entry.invalidateAccess(to: self.drive)
         return try tree.report(
             target, as: .linkChanged,

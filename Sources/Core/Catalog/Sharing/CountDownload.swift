@@ -39,10 +39,8 @@ import Wire
     package var slot: Slot? { self.tokenSlot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let key = CatalogKeys.driveLink(self.token, in: self.tokenSlot)
-        guard var link = try entry.view.row(CatalogFamilies.rows, key, as: DriveLink.self) else {
-            return .noSuchLink
-        }
+        let key = Tables.links[self.tokenSlot, self.token.sha256]
+        guard var link = try entry.view.get(key) else { return .noSuchLink }
         guard let limit = link.terms.maxDownloads else { return .downloadCounted }
         let known = link.downloads.lastIndex {
             $0.ticket == self.ticket && $0.counted + CatalogLimits.downloadLifetime > entry.now
@@ -65,7 +63,7 @@ import Wire
                     ticket: self.ticket, counted: entry.now,
                     remainingBytes: allowance - min(bytes, allowance)))
         }
-        try entry.slotRows.set(DriveLinkRows.self, key, to: link.encoded)
+        try entry.set(key, to: link)
         return .downloadCounted
     }
 }

@@ -47,34 +47,11 @@ import Wire
     package var maxDownloads: UInt32?
 }
 
-/// The shared links, by the hash of their secret.
-enum DriveLinkRows: SlotRowKind {
-    static let section: UInt8 = 27
-    static let firstByte: CatalogKeys.Kind? = .driveLink
-    static let isIndexed = true
-
-    static func indexEntries(
-        of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> IndexEntries {
-        let link = try DriveLink(decoding: value)
-        try self.check(key, is: CatalogKeys.driveLink(link.token, in: link.item.drive.slot))
-        return IndexEntries(keys: [CatalogKeys.link(link.token, to: link.item)])
-    }
-
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        let link = try DriveLink(decoding: value)
-        return link.expires.map { Lifespan(start: link.created, end: $0) }
-    }
-
-    static func expire(_ key: [UInt8], _ value: [UInt8], in entry: OpenEntry) throws(StoreError) {
-        try self.delete([try CatalogView.decode(value, of: CatalogFamilies.rows, key)], in: entry)
-    }
-
+extension DriveLink {
     /// Deletes links of one drive, and aborts the uploads that can't be finished without them.
     static func delete(_ links: [DriveLink], in entry: OpenEntry) throws(StoreError) {
         for link in links {
-            try entry.slotRows.set(
-                Self.self, CatalogKeys.driveLink(link.token, in: link.item.drive.slot), to: nil)
+            try entry.set(Tables.links[link.item.drive.slot, link.token.sha256], to: nil)
         }
         let requests = links.filter { $0.terms.role == .uploader }
         guard let drive = requests.first?.item.drive else { return }
@@ -144,9 +121,7 @@ enum DriveLinkRows: SlotRowKind {
         link.terms = self.terms
         link.encryptedSecret = self.encryptedSecret
         link.title = self.title
-        try entry.slotRows.set(
-            DriveLinkRows.self, CatalogKeys.driveLink(self.token, in: self.drive.slot),
-            to: link.encoded)
+        try entry.set(Tables.links[self.drive.slot, self.token.sha256], to: link)
         return try tree.report(
             target, as: .linkCreated,
             AuditDetails(of: link, after: nil))
@@ -179,13 +154,12 @@ enum DriveLinkRows: SlotRowKind {
     package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchLink }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let key = CatalogKeys.driveLink(self.token, in: self.drive.slot)
-        guard let link = try entry.view.row(CatalogFamilies.rows, key, as: DriveLink.self),
+        guard let link = try entry.view.get(Tables.links[self.drive.slot, self.token.sha256]),
             link.item.drive == self.drive
         else { return .noSuchLink }
         let found = try entry.view.drive(self.drive).find(ItemPath(from: link.item.number))
         guard try self.mayDelete(link, to: found.items, entry) else { return .noSuchLink }
-        try DriveLinkRows.delete([link], in: entry)
+        try DriveLink.delete([link], in: entry)
         entry.invalidateAccess(to: self.drive)
         if let item = found.item, let tree = try entry.tree(of: self.drive) {
             try entry.audit(

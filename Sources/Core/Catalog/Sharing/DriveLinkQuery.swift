@@ -13,9 +13,9 @@ import Wire
     package var slot: Slot? { self.tokenSlot }
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<DriveLink> {
-        let key = CatalogKeys.driveLink(self.token, in: self.tokenSlot)
+        let key = Tables.links[self.tokenSlot, self.token.sha256]
         let now = try view.applied()?.time ?? AppliedPosition.start.time
-        guard let link = try view.row(CatalogFamilies.rows, key, as: DriveLink.self),
+        guard let link = try view.get(key),
             link.expires.map({ $0 > now }) ?? true
         else { return .absent }
         return .found(link)
@@ -62,7 +62,8 @@ import Wire
     ) throws -> Page<DriveLink, KeySuffix> {
         _ = try drive.require(ItemPath(), for: self.subject, as: .manager)
         let budget = PageBudget(CatalogLimits.listPage, in: view)
-        return try budget.page(at: CatalogKeys.links(in: self.drive), after: self.after?.bytes) {
+        return try budget.page(at: Tables.linksByItem.prefix(self.drive), after: self.after?.bytes)
+        {
             (row) throws(StoreError) in try view.link(indexedAs: row.key, in: self.drive)
         }
     }

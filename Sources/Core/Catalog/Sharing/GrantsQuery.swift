@@ -26,35 +26,36 @@ import Wire
             self.path ?? ItemPath(), for: self.subject, as: .manager, trash: .included)
         let prefixes =
             self.path == nil
-            ? [CatalogKeys.grants(in: self.drive)]
+            ? [Tables.grants.prefix(self.drive)]
             : target.path.items.drop { $0.number != target.access.top }.map {
-                CatalogKeys.grants(on: $0.number, in: self.drive)
+                Tables.grants.prefix(self.drive, $0.number)
             }
         var budget = PageBudget(CatalogLimits.listPage, in: view)
         var page = Page<ItemGrant, KeySuffix>()
         // A cursor begins with the index of its prefix.
         let start = self.after?.bytes ?? []
-        for (index, prefix) in zip(UInt8(0)..., prefixes) where index >= start.first ?? 0 {
-            let rows = view.scan(prefix, after: index == start.first ? prefix + start[1...] : nil)
+        for (index, range) in zip(UInt8(0)..., prefixes) where index >= start.first ?? 0 {
+            let rows = view.scan(
+                index == start.first ? range.after(suffix: Array(start[1...])) : range)
             while let row = try rows.next() {
                 guard !budget.isSpent else { return page }
                 budget.step(
                     adding: try Self.grant(row, in: drive, for: target.access), to: &page.items)
-                page.next = KeySuffix([index] + row.key[prefix.count...])
+                page.next = KeySuffix([index] + row.key.bytes[range.prefix.count...])
             }
         }
         return Page(page.items)
     }
 
     private static func grant(
-        _ row: KeyValue, in drive: DriveView, for access: ItemAccess
+        _ row: ScannedRow<Tables.GrantKey, Grant>, in drive: DriveView, for access: ItemAccess
     ) throws(StoreError) -> ItemGrant? {
-        let (number, recipient) = try CatalogKeys.grant(ofKey: row.key)
+        let (_, number, recipient) = try row.fields()
         guard let item = try drive.item(number), let folders = try drive.folders(above: item)
         else { return nil }
         return ItemGrant(
             place: LocatedItem(item, in: folders, for: access), recipient: recipient,
-            grant: try row.decoded(as: Grant.self))
+            grant: try row.value())
     }
 }
 

@@ -19,11 +19,6 @@ import Wire
     package private(set) var formerNames = FormerNames()
 }
 
-enum MountRows: SlotRowKind {
-    static let section: UInt8 = 34
-    static let firstByte: CatalogKeys.Kind? = .mounts
-}
-
 /// Returns a user's mounts.
 @Wire package struct MountsQuery: Query {
     package static let rules = QueryRules(tag: 88, mayAnswerFromMemory: false)
@@ -87,8 +82,7 @@ enum MountRows: SlotRowKind {
         where try entry.view.hasOwnItem(mount.name, of: self.user) { return .mountsChanged }
         let table = MountTable(
             revision: entry.version, mounts: self.mounts, formerNames: self.formerNames)
-        try entry.slotRows.set(
-            MountRows.self, CatalogKeys.mounts(of: self.user), to: table.encoded)
+        try entry.set(Tables.mounts[self.user], to: table)
         return .mountsSet
     }
 }

@@ -50,8 +50,8 @@ extension DriveView {
     ) throws(StoreError) -> Page<DriveLink, KeySuffix> {
         let prefix =
             top.isFolder
-            ? CatalogKeys.links(in: self.name)
-            : CatalogKeys.links(to: DriveItem(top.number, in: self.name))
+            ? Tables.linksByItem.prefix(self.name)
+            : Tables.linksByItem.prefix(self.name, top.number)
         let drive = DriveView(self.view.metered, self.name)
         var isBelow: [ItemNumber: Bool] = [top.number: true, .none: false]
         let budget = PageBudget(

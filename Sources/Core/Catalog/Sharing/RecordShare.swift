@@ -20,8 +20,8 @@ import Wire
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let notice = self.notice
         guard try entry.view.users.exists(notice.recipient) else { return .noSuchUser }
-        let key = CatalogKeys.share(of: notice.item, with: notice.recipient)
-        let before = try entry.view.row(CatalogFamilies.rows, key, as: Share.self)
+        let key = Tables.shares[notice.recipient.drive, notice.item.drive, notice.item.number]
+        let before = try entry.view.get(key)
         guard before.map({ $0.notice.change < notice.change }) ?? (notice.role != nil) else {
             return .shareRecorded
         }
@@ -30,7 +30,7 @@ import Wire
             notice: notice, recorded: current?.recorded ?? entry.now,
             revoked: notice.role == nil ? entry.now : nil, state: current?.state ?? .pending,
             answers: current?.answers ?? [])
-        try entry.slotRows.set(ShareRows.self, key, to: share.encoded)
+        try entry.set(key, to: share)
         entry.invalidate(.drive(notice.recipient.drive))
         if current == nil, notice.role != nil {
             try entry.notifications.queue(
@@ -74,8 +74,8 @@ import Wire
     package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let key = CatalogKeys.share(of: self.item, with: self.team ?? self.user)
-        guard var share = try entry.view.row(CatalogFamilies.rows, key, as: Share.self),
+        let key = Tables.shares[(self.team ?? self.user).drive, self.item.drive, self.item.number]
+        guard var share = try entry.view.get(key),
             share.revoked == nil
         else { return .noSuchShare }
         if self.team == nil {
@@ -86,7 +86,7 @@ import Wire
                 Array(others.suffix(Share.maxAnswers - 1))
                 + [Share.Answer(member: self.user, isDeclined: self.isDeclined)]
         }
-        try entry.slotRows.set(ShareRows.self, key, to: share.encoded)
+        try entry.set(key, to: share)
         entry.invalidate(.drive(self.user.drive))
         return .shareRecorded
     }

@@ -42,7 +42,7 @@ import Wire
             }
         }
         let links = try tree.view.links(below: item, from: self.start)
-        try DriveLinkRows.delete(links.items, in: entry)
+        try DriveLink.delete(links.items, in: entry)
         if !links.isEmpty {
             entry.invalidateAccess(to: self.drive)
             try entry.audit(

@@ -45,8 +45,7 @@ import Wire
         let expires = try self.expiry(replacing: before, on: found.items, in: tree)
         let isIgnored = self.role == nil && PlantedBug.keepRevokedGrant.isPlanted
         // An expired grant is revoked too, or a corrected clock could bring it back.
-        let key = CatalogKeys.grant(on: item.number, to: self.recipient, in: self.drive)
-        let stored = try entry.view.row(CatalogFamilies.rows, key, as: Grant.self)
+        let stored = try entry.view.get(Tables.grants[self.drive, item.number, self.recipient])
         if stored?.role == self.role && stored?.expires == expires || isIgnored {
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
@@ -98,10 +97,7 @@ import Wire
     }
 
     private func isFull(_ item: ItemNumber, _ entry: OpenEntry) throws(StoreError) -> Bool {
-        let cursor = entry.view.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.grants(on: item, in: self.drive)))
-        var count = 0
-        while try cursor.next() != nil { count += 1 }
-        return count >= CatalogLimits.grantsPerItem
+        let grants = try entry.view.collect(Tables.grants.prefix(self.drive, item)) { $0.key }
+        return grants.count >= CatalogLimits.grantsPerItem
     }
 }

@@ -45,19 +45,6 @@ package enum ShareState: UInt8, CaseIterable, WireMessage {
     case pending = 2
 }
 
-/// The items shared with each user or team.
-enum ShareRows: SlotRowKind {
-    static let section: UInt8 = 26
-    static let firstByte: CatalogKeys.Kind? = .share
-    static let isIndexed = true
-
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        try Share(decoding: value).revoked.map {
-            Lifespan(from: $0, for: CatalogLimits.itemTombstoneLifetime)
-        }
-    }
-}
-
 /// Returns one page of the items shared with a user, including recently revoked ones.
 @Wire package struct SharesQuery: PagedQuery {
     package static let rules = QueryRules(tag: 71, mayAnswerFromMemory: false)
@@ -84,11 +71,11 @@ enum ShareRows: SlotRowKind {
     package func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<Page<Share, KeySuffix>> {
-        let prefix = CatalogKeys.shares(with: self.user)
+        let prefix = Tables.shares.prefix(self.user.drive)
         return .found(
             try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
                 (row) throws(StoreError) in
-                try row.decoded(as: Share.self).resolved(for: self.member)
+                try row.value().resolved(for: self.member)
             })
     }
 }

@@ -23,12 +23,8 @@ import Wire
     package let sharedBy: UserName
     /// The change number in the drive. A later notice supersedes an earlier one.
     package let change: VersionID
-}
 
-/// Notices that the recipient's group hasn't recorded yet.
-enum ShareNoticeRows: SlotRowKind {
-    static let section: UInt8 = 25
-    static let firstByte: CatalogKeys.Kind? = .shareNotice
+    var key: RowKey<Self> { Tables.shareNotices[self.item.drive, self.item.number, self.recipient] }
 }
 
 /// Deletes a notice that the recipient's group has recorded.
@@ -45,11 +41,9 @@ enum ShareNoticeRows: SlotRowKind {
     package var slot: Slot? { self.notice.item.drive.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let key = CatalogKeys.shareNotice(self.notice)
+        let key = self.notice.key
         // A newer notice may have replaced this one.
-        if try entry.view.row(CatalogFamilies.rows, key, as: ShareNotice.self) == self.notice {
-            entry.delete(CatalogFamilies.rows, key)
-        }
+        if try entry.view.get(key) == self.notice { entry.delete(key) }
         return .noticeConfirmed
     }
 }

@@ -37,7 +37,7 @@ import Wire
                 return .staleEpoch(ownership.epoch)
             }
         }
-        entry.delete(CatalogFamilies.rows, CatalogKeys.slotImport(self.slots))
+        entry.delete(Tables.slotImports[self.slots.first])
         if let source = self.clock {
             var clock = entry.clock
             clock.adopt(source)

@@ -9,18 +9,16 @@ extension CatalogView {
 
     /// Returns a summary of the slots that the group owns.
     package func ownedSlots() throws(StoreError) -> SlotTally {
-        try self.row(CatalogFamilies.rows, CatalogKeys.ownedSlots) ?? SlotTally()
+        try self.get(Tables.ownedSlots.key) ?? SlotTally()
     }
 
     /// Returns the imports in progress, in slot order. There are few, because each belongs to a
     /// move recorded in group 0.
     func slotImports() throws(StoreError) -> [SlotImport] {
-        try self.rows(KeyRange(prefix: CatalogKeys.slotImports))
+        try self.values(Tables.slotImports.all)
     }
 
-    func slotDrops() throws(StoreError) -> [SlotDrop] {
-        try self.rows(KeyRange(prefix: CatalogKeys.slotDrops))
-    }
+    func slotDrops() throws(StoreError) -> [SlotDrop] { try self.values(Tables.slotDrops.all) }
 
     // MARK: Rows that expire
 
@@ -29,42 +27,37 @@ extension CatalogView {
 
     /// Returns the group's clock as of the last entry, or as an entry at `reading` would have it.
     package func clock(at reading: ClockReading? = nil) throws(StoreError) -> GroupClock {
-        var clock: GroupClock = try self.row(CatalogFamilies.rows, GroupClock.key) ?? GroupClock()
+        var clock: GroupClock = try self.get(Tables.clock.key) ?? GroupClock()
         clock.time = try self.applied()?.time ?? clock.time
         if let reading { clock.follow(reading) }
         return clock
     }
 
-    /// Returns the first `CatalogLimits.expiredRowsPerCommand` rows in a range of dates in a
-    /// `CatalogKeys.expiryQueue`.
+    /// Returns the first `CatalogLimits.expiredRowsPerCommand` rows in a range of dates in
+    /// `Tables.expiries`.
     func queuedRows(
         of section: SlotSection?, after start: Timestamp = Timestamp(milliseconds: .min),
         through end: Timestamp = Timestamp(milliseconds: .max)
     ) throws(StoreError) -> [SlotRowName] {
         guard start < end else { return [] }
         let keys = [start, end].map {
-            CatalogKeys.expiryQueue(of: section, at: $0 + .milliseconds(1))
+            Tables.expiries.prefix(section?.rawValue ?? 0, $0 + .milliseconds(1)).prefix
         }
-        let cursor = self.scan(CatalogFamilies.rows, KeyRange(start: keys[0], end: keys[1]))
+        let cursor = self.scan(
+            RowRange(table: Tables.expiries, prefix: [], start: keys[0], end: keys[1]))
         var rows: [SlotRowName] = []
         var read = 0
         while rows.count < CatalogLimits.expiredRowsPerCommand, read < Self.maxExpiryEntriesRead,
-            let pair = try cursor.next()
+            let row = try cursor.next()?.fields().2
         {
             read += 1
-            let row = try Self.parse(pair.key, with: CatalogKeys.row(ofExpiry:))
             // Rows in other groups' slots are expired by their owner.
-            guard let slot = row.slot,
-                case .owned = try self.ownership(of: slot)
-            else { continue }
-            rows.append(row)
+            if try self.owns(row) { rows.append(row) }
         }
         return rows
     }
 
-    func restore() throws(StoreError) -> Restore? {
-        try self.row(CatalogFamilies.rows, Restore.key)
-    }
+    func restore() throws(StoreError) -> Restore? { try self.get(Tables.restore.key) }
 
     func vacancy(
         of slots: SlotRange, _ known: [(Slot, SlotOwnership)], for epoch: Epoch
@@ -77,14 +70,10 @@ extension CatalogView {
         if owned.allSatisfy({ $0.1.epoch == epoch }) { return .restored }
         // Every user and team has a drive, and every drive has a bucket row and a root item.
         let drive = UserName.firstAdministrator.drive
-        let allowed: [(any SlotRowKind.Type, [UInt8])] = [
-            (BucketRows.self, CatalogKeys.bucket(drive)),
-            (ItemLocationRows.self, CatalogKeys.itemLocation(.root, in: drive)),
-        ]
-        for (kind, key) in allowed {
-            let cursor = self.scan(kind.family, SlotSection(of: kind).keys(of: slots))
+        for allowed in [Tables.buckets[drive].name, Tables.itemLocations[drive, .root].name] {
+            let cursor = self.scan(allowed.section.family, allowed.section.keys(of: slots))
             while let row = try cursor.next() {
-                if row.key != key { return .inUse }
+                if row.key != allowed.key { return .inUse }
             }
         }
         return .vacant

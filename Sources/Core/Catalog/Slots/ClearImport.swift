@@ -43,7 +43,7 @@ import Wire
             }
             // This command takes over from any unfinished `DropRows`.
             for drop in try entry.view.slotDrops() where drop.slots.overlaps(self.slots) {
-                entry.delete(CatalogFamilies.rows, CatalogKeys.slotDrop(drop.slots))
+                entry.delete(Tables.slotDrops[drop.slots.first])
             }
         }
         let next = try entry.slotRows.erase(self.slots, from: erasure)

@@ -44,12 +44,8 @@ import Wire
             }
         }
         let next = try entry.slotRows.erase(self.slots, from: erasure)
-        let key = CatalogKeys.slotDrop(self.slots)
-        if let next {
-            entry.put(CatalogFamilies.rows, key, SlotDrop(slots: self.slots, erasure: next).row)
-        } else {
-            entry.delete(CatalogFamilies.rows, key)
-        }
+        let key = Tables.slotDrops[self.slots.first]
+        entry.put(key, next.map { SlotDrop(slots: self.slots, erasure: $0) })
         return .rowsErased(isDone: next == nil)
     }
 }

@@ -22,11 +22,9 @@ import Wire
             guard let slot = row.slot, try entry.enter(slot),
                 let value = try entry.view.value(of: row), let span = try row.lifespan(value)
             else { continue }
-            if let stamp = span.stamp, stamp > entry.now {
-                try row.section.kind.restamp(row.key, value, in: entry)
-            } else if entry.clock.hasEnded(span) {
-                try row.section.kind.expire(row.key, value, in: entry)
-            }
+            let isStampedAhead = span.stamp.map { $0 > entry.now } ?? false
+            guard isStampedAhead || entry.clock.hasEnded(span) else { continue }
+            try row.section.kind.expire?(row, value, isStampedAhead, entry)
         }
         return .rowsExpired
     }
@@ -34,46 +32,14 @@ import Wire
 
 extension SlotRowName {
     func lifespan(_ value: [UInt8]) throws(StoreError) -> Lifespan? {
-        do throws(FormatError) { return try self.section.kind.expiry(of: value) } catch {
-            throw .undecodable(self.key, error)
-        }
+        try self.section.kind.indexEntries(ofStored: self.key, value).lifespan
     }
 
     /// The row's slot, or `nil` if the key is too short to contain one.
     package var slot: Slot? {
-        let start = self.section.prefixBytes
+        let start = self.section.kind.byte == nil ? 0 : 1
         guard self.key.count >= start + 2 else { return nil }
         return Slot(rawValue: UInt16(self.key[start]) << 8 | UInt16(self.key[start + 1]))
-    }
-}
-
-extension CatalogKeys {
-    /// Returns the key of a row's entry in the expiry queue of its kind.
-    static func expiry(_ row: SlotRowName, at end: Timestamp) -> [UInt8] {
-        Self.expiryQueue(of: row.section, at: end) + [row.section.rawValue] + row.key
-    }
-
-    /// Returns the key of a row's entry in the queue of every `Lifespan.stamp`.
-    static func stamp(of row: SlotRowName, _ stamp: Timestamp) -> [UInt8] {
-        Self.expiryQueue(of: nil, at: stamp) + [row.section.rawValue] + row.key
-    }
-
-    /// Returns a position in a kind's expiry queue or, for `nil`, in the queue of stamps.
-    static func expiryQueue(of section: SlotSection?, at time: Timestamp) -> [UInt8] {
-        Self.key(.expiry) {
-            $0.write(section?.rawValue ?? 0)
-            $0.write(time.milliseconds)
-        }
-    }
-
-    package static func row(ofExpiry key: [UInt8]) throws(FormatError) -> SlotRowName {
-        var reader = KeyReader(key)
-        _ = try reader.read(UInt16.self)
-        _ = try reader.read(Int64.self)
-        guard let section = SlotSection(rawValue: try reader.read()) else {
-            throw .invalid(field: "row section", offset: 0)
-        }
-        return SlotRowName(section: section, key: reader.readRest())
     }
 }
 
@@ -90,8 +56,9 @@ extension ExpireRows {
             !(.zero..<Self.clockPeriod ~= clock.time - logged)
             || clock.skipped(since: logged) > .zero
         var expired: [(end: Timestamp, row: SlotRowName)] = []
-        for section in SlotSection.allCases where section.isIndexed && !section.kind.isExpiredByDuty
-        {
+        // A leader duty handles the version scans that are due, and requeues them.
+        for section in SlotSection.allCases
+        where section.isIndexed && section != Tables.versionScans.section {
             let first = try view.queuedRows(of: section, through: clock.time)
             for row in first {
                 guard let value = try view.value(of: row), let span = try row.lifespan(value) else {

@@ -53,10 +53,10 @@ import Wire
                     indexes.append(nil)
                     continue
                 }
-                indexes.append(try row.name.section.indexEntries(of: row.name.key, value))
+                indexes.append(try row.name.section.kind.indexEntries(of: row.name.key, value))
             }
         } catch { return .malformed }
-        guard try entry.slotRows.canCount(indexes.compactMap { $0?.secret }) else {
+        guard try entry.slotRows.canCount(indexes.compactMap { $0?.secret?.envelope }) else {
             return .limitReached
         }
         for (row, indexes) in zip(self.rows, indexes) { try entry.slotRows.replace(row, indexes) }

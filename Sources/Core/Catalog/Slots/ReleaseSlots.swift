@@ -44,7 +44,7 @@ import Wire
             hasReleased = true
         }
         if hasReleased {
-            entry.put(CatalogFamilies.rows, CatalogKeys.ownedSlots, tally.row)
+            entry.put(Tables.ownedSlots.key, tally)
             entry.invalidate(.slots(self.slots))
         }
         return .slotsReleased(self.epoch, versionFloor: floor)

@@ -46,54 +46,29 @@ struct SlotRows {
     }
 
     private func eraseIndexEntries(of row: SlotRowName, _ value: [UInt8]) throws(StoreError) {
-        let indexes = try self.indexEntries(of: row, value)
-        for key in indexes.keys { self.entry.delete(CatalogFamilies.rows, key) }
-        if let secret = indexes.secret { try self.entry.secrets.count(secret, isAdded: false) }
+        let indexes = try row.section.kind.indexEntries(ofStored: row.key, value)
+        for key in indexes.keys { self.entry.delete(key) }
+        if let secret = indexes.secret {
+            try self.entry.secrets.count(secret.envelope, isAdded: false)
+        }
         try self.entry.chunks.countRepairs(indexes.repairs, isAdded: false)
         self.forgetCached(row)
     }
 
     private func forgetCached(_ row: SlotRowName) {
-        if row.section == SlotSection(of: BucketRows.self) { self.entry.forgetCachedBuckets() }
+        if row.section == Tables.buckets.section { self.entry.forgetCachedBuckets() }
     }
 
-    private func indexEntries(of row: SlotRowName, _ value: [UInt8]) throws(StoreError)
-        -> IndexEntries
-    {
-        do throws(FormatError) { return try row.section.indexEntries(of: row.key, value) } catch {
-            throw .undecodable(row.key, error)
-        }
-    }
+    // MARK: Writing
 
-    // MARK: Changing
-
-    /// Writes a row in an owned slot and updates its index entries. A `nil` value deletes the row.
-    func set(
-        _ kind: any SlotRowKind.Type, _ key: [UInt8], to value: [UInt8]?
-    ) throws(StoreError) {
-        let row = SlotRowName(section: SlotSection(of: kind), key: key)
-        let indexes: IndexEntries?
-        if let value { indexes = try self.indexEntries(ofNew: row, value) } else { indexes = nil }
-        try self.replace(ImportedRow(name: row, value: value), indexes)
-    }
-
-    /// Writes a row with a key that was never used before, which saves reading the old value.
-    func add(
-        _ kind: any SlotRowKind.Type, _ key: [UInt8], _ value: [UInt8]
-    ) throws(StoreError) {
-        let row = SlotRowName(section: SlotSection(of: kind), key: key)
-        try self.write(row, value, try self.indexEntries(ofNew: row, value))
-    }
-
-    private func indexEntries(
-        ofNew row: SlotRowName, _ value: [UInt8]
-    ) throws(StoreError) -> IndexEntries {
-        do throws(FormatError) { return try row.section.indexEntries(of: row.key, value) } catch {
+    /// Returns the index entries of a row that a command writes. An invalid row aborts the command.
+    func indexEntries(ofNew row: SlotRowName, _ value: [UInt8]) throws(StoreError) -> IndexEntries {
+        do throws(FormatError) {
+            return try row.section.kind.indexEntries(of: row.key, value)
+        } catch {
             throw self.entry.abort(with: .refused(.invalidRow))
         }
     }
-
-    // MARK: Taking
 
     /// Replaces a row and its index entries. A `nil` value deletes the row.
     func replace(
@@ -107,12 +82,14 @@ struct SlotRows {
         try self.write(row.name, try self.translated(value, of: row.name), indexes)
     }
 
-    private func write(
+    func write(
         _ row: SlotRowName, _ value: [UInt8], _ indexes: IndexEntries
     ) throws(StoreError) {
         self.entry.put(row.section.family, row.key, value)
-        for key in indexes.keys { self.entry.put(CatalogFamilies.rows, key, []) }
-        if let secret = indexes.secret { try self.entry.secrets.count(secret, isAdded: true) }
+        for key in indexes.keys { self.entry.put(key) }
+        if let secret = indexes.secret {
+            try self.entry.secrets.count(secret.envelope, isAdded: true)
+        }
         try self.entry.chunks.countRepairs(indexes.repairs, isAdded: true)
         self.forgetCached(row)
     }
@@ -123,8 +100,7 @@ struct SlotRows {
     private func translated(
         _ value: [UInt8], of row: SlotRowName
     ) throws(StoreError) -> [UInt8] {
-        guard row.section == SlotSection(of: ChunkRows.self) else { return value }
-        var chunk: ChunkRow = try CatalogView.decode(value, of: row.section.family, row.key)
+        guard var chunk = try row.key(in: Tables.chunks)?.decode(value) else { return value }
         chunk.corrected = self.entry.index
         chunk.repair?.instructedAt = self.entry.index
         return chunk.row
@@ -141,6 +117,6 @@ struct SlotRows {
     }
 
     func setImport(_ pending: SlotImport) {
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.slotImport(pending.slots), pending.row)
+        self.entry.put(Tables.slotImports[pending.slots.first], pending)
     }
 }

@@ -2,59 +2,11 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Identifies a `SlotRowKind` in commands and rows.
+/// Identifies a `Table` of slot rows in commands and rows.
 package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable, WireMessage {
     /// All kinds in order of their section numbers, which start at 1 and have no gaps.
-    private static let kinds: [any SlotRowKind.Type] = [
-        BucketRows.self,
-        AccessKeyRows.self,
-        ChunkRows.self,
-        ManifestReferenceRows.self,
-        UploadRows.self,
-        UploadProgressRows.self,
-        UploadListingRows.self,
-        CompletedUploadRows.self,
-        UnreferencedManifestRows.self,
-        FingerprintRows.self,
-        HeadRows.self,
-        ManifestRows.self,
-        RevokedLinkRows.self,
-        VersionRows.self,
-        NullVersionRows.self,
-        BucketSettingRows.self,
-        DriveRows.self,
-        ItemRows.self,
-        ItemLocationRows.self,
-        ItemTombstoneRows.self,
-        FileVersionRows.self,
-        UserRows.self,
-        UserSessionRows.self,
-        GrantRows.self,
-        ShareNoticeRows.self,
-        ShareRows.self,
-        DriveLinkRows.self,
-        VersionExpiryRows.self,
-        AuditRows.self,
-        TwoFactorRows.self,
-        TeamRows.self,
-        FileUploadRows.self,
-        DriveJobRows.self,
-        MountRows.self,
-        ThumbnailRows.self,
-        BucketUsageRows.self,
-        BucketChargeRows.self,
-        LoginApprovalRows.self,
-        UploadReceiptRows.self,
-        LockRows.self,
-        FenceRows.self,
-        FavoriteRows.self,
-        NotificationRows.self,
-        InboxRows.self,
-        EmailClaimRows.self,
-        AccountPolicyRows.self,
-        HistoryIDRows.self,
-        ChangeTimeRows.self,
-    ]
+    private static let kinds = RowSchema.kinds.filter { $0.section != nil }
+        .sorted { SlotSection(of: $0) < SlotSection(of: $1) }
 
     package let rawValue: UInt8
 
@@ -64,15 +16,18 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         self.rawValue = rawValue
     }
 
-    init(of kind: any SlotRowKind.Type) { self.rawValue = kind.section }
+    init(of kind: RowKind) {
+        guard let section = kind.section else { brokenInvariant("the table must belong to slots") }
+        self.rawValue = section
+    }
 
-    package static let first = SlotSection(of: BucketRows.self)
+    package static let first = Tables.buckets.section
     package static let allCases = kinds.enumerated().map { place, kind in
-        invariant(Int(kind.section) == place + 1, "section \(kind.section) is listed out of order")
+        invariant(kind.section == UInt8(place + 1), "section \(place + 1) is missing or repeated")
         return SlotSection(of: kind)
     }
 
-    var kind: any SlotRowKind.Type { Self.kinds[Int(self.rawValue) - 1] }
+    var kind: RowKind { Self.kinds[Int(self.rawValue) - 1] }
 
     package var family: Family { self.kind.family }
     var isIndexed: Bool { self.kind.isIndexed }
@@ -80,33 +35,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
 
     /// Returns the key range of this section's rows in the given slots.
-    package func keys(of slots: SlotRange) -> KeyRange {
-        KeyRange(
-            start: self.prefix(of: slots.first),
-            end: KeyRange.successor(ofPrefix: self.prefix(of: slots.last)))
-    }
-
-    /// The number of key bytes that precede the slot.
-    var prefixBytes: Int { self.kind.firstByte == nil ? 0 : 1 }
-
-    private func prefix(of slot: Slot) -> [UInt8] {
-        var writer = KeyWriter()
-        if let first = self.kind.firstByte { writer.write(first.rawValue) }
-        writer.write(slot.rawValue)
-        return writer.key
-    }
-
-    /// Returns a row's index entries, including its entry in the expiry queue.
-    func indexEntries(of key: [UInt8], _ value: [UInt8]) throws(FormatError) -> IndexEntries {
-        var indexes = try self.kind.indexEntries(of: key, value)
-        if let span = try self.kind.expiry(of: value) {
-            let row = SlotRowName(section: self, key: key)
-            indexes.keys.append(CatalogKeys.expiry(row, at: span.end))
-            if let stamp = span.stamp { indexes.keys.append(CatalogKeys.stamp(of: row, stamp)) }
-        }
-        return indexes
-    }
-
+    package func keys(of slots: SlotRange) -> KeyRange { self.kind.keys(of: slots) }
 }
 
 /// Identifies a slot row by section and key.
@@ -130,6 +59,21 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
     }
 
     func belongs(to slots: SlotRange) -> Bool { self.section.keys(of: slots).contains(self.key) }
+}
+
+extension SlotRowName: KeyFormat {
+    static func write(_ row: Self, to key: inout KeyWriter) {
+        Key2<SlotSection, TrailingBytes>.write((row.section, row.key), to: &key)
+    }
+
+    static func read(from key: inout KeyReader) throws(FormatError) -> Self {
+        Self(section: try SlotSection.read(from: &key), key: key.readRest())
+    }
+
+    /// Returns the typed key, or `nil` if the row is in another table.
+    func key<Key, Value>(in table: Table<Key, Value>) -> RowKey<Value>? {
+        self.section == table.section ? RowKey(kind: table.kind, bytes: self.key) : nil
+    }
 }
 
 extension WriteBatch {

@@ -21,7 +21,7 @@ struct Slots {
             }
             self.entry.setOwnership(of: slot, .owned(epoch, versionBase: base))
         }
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.ownedSlots, tally.row)
+        self.entry.put(Tables.ownedSlots.key, tally)
         try self.entry.chunks.requestScan()
         self.entry.invalidate(.slots(slots))
     }

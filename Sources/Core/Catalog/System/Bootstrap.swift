@@ -22,15 +22,14 @@ import Wire
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let rows = CatalogFamilies.rows
         if let present = try entry.view.cluster() { return .alreadyBootstrapped(present.id) }
         let cluster = Cluster(
             id: self.cluster, created: entry.now, firstAccessKey: self.firstAccessKey)
-        entry.put(rows, CatalogKeys.cluster, cluster.row)
-        entry.put(rows, CatalogKeys.layout, self.layout.row)
-        entry.put(rows, CatalogKeys.groupTable, self.groupTable.row)
-        entry.put(rows, CatalogKeys.linkKey(self.linkKey.id), self.linkKey.row)
-        for node in self.nodes { entry.put(rows, CatalogKeys.node(node.id), node.row) }
+        entry.put(Tables.cluster.key, cluster)
+        entry.put(Tables.layout.key, self.layout)
+        entry.put(Tables.groupTable.key, self.groupTable)
+        entry.put(Tables.linkKeys[Array(self.linkKey.id.utf8)], self.linkKey)
+        for node in self.nodes { entry.put(Tables.nodes[node.id], node) }
         entry.system.setMaxNodeID(self.nodes.map(\.id).max() ?? NodeID(0))
         try entry.system.countNodesChange()
         // The key that wrapped the initial secrets becomes the wrapping key.

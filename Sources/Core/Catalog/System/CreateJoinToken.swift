@@ -14,22 +14,17 @@ import Wire
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let rows = CatalogFamilies.rows
-        let cursor = entry.view.scan(rows, KeyRange(prefix: Enrollment.keys))
-        var expired: [[UInt8]] = []
+        let cursor = entry.view.scan(Tables.enrollments.all)
+        var expired: [RowKey<Enrollment>] = []
         while let pair = try cursor.next() {
-            let row: Enrollment = try CatalogView.decode(pair.value, of: rows, pair.key)
-            guard case .invited(let offer) = row else { continue }
-            if offer == self.offer {
-                let number = pair.key.suffix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-                return .joinTokenCreated(NodeID(number))
-            }
+            guard case .invited(let offer) = try pair.value() else { continue }
+            if offer == self.offer { return .joinTokenCreated(try pair.fields()) }
             if offer.expires <= entry.clock.settledTime { expired.append(pair.key) }
         }
-        for key in expired { entry.delete(rows, key) }
+        for key in expired { entry.delete(key) }
         let node = NodeID(try entry.view.maxNodeID().rawValue &+ 1)
         entry.system.setMaxNodeID(node)
-        entry.put(rows, Enrollment.key(of: node), Enrollment.invited(self.offer).row)
+        entry.put(Tables.enrollments[node], Enrollment.invited(self.offer))
         return .joinTokenCreated(node)
     }
 }

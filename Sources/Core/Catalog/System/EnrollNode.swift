@@ -25,9 +25,9 @@ import Wire
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let (rows, key) = (CatalogFamilies.rows, Enrollment.key(of: self.node))
+        let key = Tables.enrollments[self.node]
         let record = try entry.view.node(self.node)
-        let enrollment = try entry.view.row(rows, key, as: Enrollment.self)
+        let enrollment = try entry.view.get(key)
         guard record?.isRemoved != true,
             enrollment?.admits(key: self.key, secret: self.secret, at: entry.now) ?? (record != nil)
         else { return .enrollmentRefused }
@@ -39,10 +39,10 @@ import Wire
                 descriptor: NodeDescriptor(
                     id: self.node, zone: offer.zone ?? self.zone(among: neighbors)),
                 address: self.address, roles: offer.roles, cacheSite: offer.cacheSite)
-            entry.put(rows, CatalogKeys.node(self.node), record.row)
+            entry.put(Tables.nodes[self.node], record)
             try entry.system.countNodesChange()
         }
-        entry.put(rows, key, Enrollment.enrolled(key: self.key).row)
+        entry.put(key, Enrollment.enrolled(key: self.key))
         return .nodeEnrolled
     }
 

@@ -19,12 +19,6 @@ import Wire
         case .enrolled(let recorded): recorded == key
         }
     }
-
-    static let keys = [CatalogKeys.Kind.enrollment.rawValue]
-
-    static func key(of node: NodeID) -> [UInt8] {
-        CatalogKeys.key(.enrollment) { $0.write(node.rawValue) }
-    }
 }
 
 /// What the holder of a join token may become.

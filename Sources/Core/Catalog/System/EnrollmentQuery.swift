@@ -14,10 +14,10 @@ import Wire
     @Label("_") package let node: NodeID
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Answer> {
-        let key = Enrollment.key(of: self.node)
+        let key = Tables.enrollments[self.node]
         return .found(
             Answer(
                 record: try view.node(self.node),
-                enrollment: try view.row(CatalogFamilies.rows, key, as: Enrollment.self)))
+                enrollment: try view.get(key)))
     }
 }

@@ -16,7 +16,7 @@ import Wire
         if let present = try entry.view.cluster(), let key = present.firstAccessKey {
             try entry.secrets.count(key.wrappedSecret, isAdded: false)
             let cluster = Cluster(id: present.id, created: present.created, firstAccessKey: nil)
-            entry.put(CatalogFamilies.rows, CatalogKeys.cluster, cluster.row)
+            entry.put(Tables.cluster.key, cluster)
         }
         return .bootstrapFinished
     }

@@ -34,7 +34,7 @@ import Wire
             guard record.id > (try entry.view.maxNodeID()) else { return .nodeIdentityUsed }
             entry.system.setMaxNodeID(record.id)
         }
-        entry.put(CatalogFamilies.rows, CatalogKeys.node(record.id), record.row)
+        entry.put(Tables.nodes[record.id], record)
         try entry.system.countNodesChange()
         return .nodeRegistered
     }

@@ -32,7 +32,7 @@ import Wire
         else { return .noSuchEdge }
         guard record.edgePorts != self.ports else { return .edgePortsSet }
         record.edgePorts = self.ports
-        entry.put(CatalogFamilies.rows, CatalogKeys.node(self.node), record.row)
+        entry.put(Tables.nodes[self.node], record)
         try entry.system.countNodesChange()
         return .edgePortsSet
     }

@@ -28,7 +28,7 @@ import Wire
         var table = self.table
         table.epoch = max(table.epoch, current?.epoch ?? table.epoch)
         table.moves = current?.moves ?? []
-        entry.put(CatalogFamilies.rows, CatalogKeys.groupTable, table.row)
+        entry.put(Tables.groupTable.key, table)
         return .groupTableSet(version: self.table.version)
     }
 }

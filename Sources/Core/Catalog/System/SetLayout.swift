@@ -20,7 +20,7 @@ import Wire
         guard version == self.expected, self.layout.version > version else {
             return .layoutChanged(current: version)
         }
-        entry.put(CatalogFamilies.rows, CatalogKeys.layout, self.layout.row)
+        entry.put(Tables.layout.key, self.layout)
         return .layoutSet(self.layout.version)
     }
 }

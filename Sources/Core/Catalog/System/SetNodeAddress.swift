@@ -25,7 +25,7 @@ import Wire
         }
         guard record.address != self.address else { return .nodeAddressSet }
         record.address = self.address
-        entry.put(CatalogFamilies.rows, CatalogKeys.node(self.node), record.row)
+        entry.put(Tables.nodes[self.node], record)
         try entry.system.countNodesChange()
         return .nodeAddressSet
     }

@@ -8,18 +8,17 @@ struct SystemRows {
     /// Increments the version of the node records, so that nodes know to refetch them.
     func countNodesChange() throws(StoreError) {
         let version = try self.entry.view.nodesVersion() + 1
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.nodesVersion, StoredCount(version).row)
+        self.entry.put(Tables.nodesVersion.key, StoredCount(version))
     }
 
     func setMaxNodeID(_ id: NodeID) {
-        self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.maxNodeID, StoredCount(UInt64(id.rawValue)).row)
+        self.entry.put(Tables.maxNodeID.key, StoredCount(UInt64(id.rawValue)))
     }
 
     /// Writes a group table with changed moves, and increments its version.
     func setMoves(in table: GroupTable) {
         var next = table
         next.version &+= 1
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.groupTable, next.row)
+        self.entry.put(Tables.groupTable.key, next)
     }
 }

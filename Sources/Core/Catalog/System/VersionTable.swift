@@ -9,8 +9,6 @@ import Wire
     package internal(set) var current: ClusterVersion = .first
     @Limit(CatalogLimits.nodes) var nodes: [NodeID: ClusterVersion] = [:]
 
-    static let key = [CatalogKeys.Kind.versionTable.rawValue]
-
     /// Creates the table of a cluster that has no row for it.
     package init() {}
 
@@ -19,12 +17,12 @@ import Wire
     package func newest(of node: NodeID) -> ClusterVersion { self.nodes[node] ?? self.current }
 
     static func stored(in view: CatalogView) throws(StoreError) -> Self? {
-        try view.row(CatalogFamilies.rows, Self.key, as: Self.self)
+        try view.get(Tables.versionTable.key)
     }
 
     /// Writes the table as its next revision.
     mutating func write(to entry: OpenEntry) {
         self.revision += 1
-        entry.put(CatalogFamilies.rows, Self.key, self.row)
+        entry.put(Tables.versionTable.key, self)
     }
 }

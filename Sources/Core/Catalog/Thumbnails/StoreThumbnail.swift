@@ -47,8 +47,8 @@ import Wire
                 checksums: [], attributes: ObjectAttributes(contentType: thumbnail.contentType))
         }
         entry.put(
-            CatalogFamilies.rows, CatalogKeys.thumbnail(of: self.manifest, in: self.drive),
-            ThumbnailRow(head: head, taken: self.taken).encoded)
+            Tables.thumbnails[self.drive, self.manifest],
+            ThumbnailRow(head: head, taken: self.taken))
         return .thumbnailStored
     }
 }

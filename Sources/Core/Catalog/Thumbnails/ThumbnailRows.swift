@@ -2,13 +2,6 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// The thumbnails of files, by manifest. Versions and copies with the same content share them, and
-/// they are deleted with the content.
-enum ThumbnailRows: SlotRowKind {
-    static let section: UInt8 = 35
-    static let firstByte: CatalogKeys.Kind? = .thumbnail
-}
-
 /// The sizes of a file's thumbnails. A raw value is the position of the size's chunk.
 package enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
     case small, medium, large
@@ -45,23 +38,14 @@ package enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
     package let taken: Timestamp?
 }
 
-extension CatalogKeys {
-    static func thumbnail(of manifest: ManifestID, in drive: BucketName) -> [UInt8] {
-        Self.key(.thumbnail) {
-            $0.write(bucketPrefix: drive)
-            $0.write(manifest.rawValue)
-        }
-    }
-}
-
 extension Manifests {
     /// Deletes a manifest's thumbnails, if it has any.
     func deleteThumbnail(of id: ManifestID, in bucket: BucketName) throws(StoreError) {
-        let key = CatalogKeys.thumbnail(of: id, in: bucket)
+        let key = Tables.thumbnails[bucket, id]
         guard try self.entry.anyBucket(bucket)?.isDrive == true,
-            let row = try self.entry.view.row(CatalogFamilies.rows, key, as: ThumbnailRow.self)
+            let row = try self.entry.view.get(key)
         else { return }
-        self.entry.delete(CatalogFamilies.rows, key)
+        self.entry.delete(key)
         if let head = row.head { try self.releaseManifest(of: head, in: bucket) }
     }
 }

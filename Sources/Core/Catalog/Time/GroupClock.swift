@@ -27,7 +27,6 @@ import Wire
     /// The uptime for which a gap can be undone.
     private static let undoPeriod = Duration.seconds(30 * 86_400)
     package static let maxGaps = 64
-    static let key = [CatalogKeys.Kind.clock.rawValue]
 
     package internal(set) var time: Timestamp = AppliedPosition.start.time
     /// The latest time from which log time has gone back.

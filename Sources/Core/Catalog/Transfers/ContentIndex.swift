@@ -12,15 +12,12 @@ enum ContentIndex {
     private static let maxVisibleCandidates = 16
 
     /// Returns the item's index key, if it has one.
-    static func keys(of item: Item, in drive: BucketName) -> [[UInt8]] {
+    static func keys(of item: Item, in drive: BucketName) -> [RowKey<Void>] {
         guard item.bytes >= Self.minFileBytes, let hash = item.file?.details.contentHash else {
             return []
         }
-        // Newest first, because old copies are more often inside deleted folders.
-        var number = KeyWriter()
-        number.writeDescending(item.file?.head.version.position ?? 0)
-        number.write(item.number.rawValue)
-        return [Self.prefix(hash, in: drive) + number.key]
+        let position = item.file?.head.version.position ?? 0
+        return [Tables.filesByContent[drive, hash, (position, item.number)]]
     }
 
     /// Returns a file with this content that isn't deleted and that the subject may read. Files
@@ -29,14 +26,13 @@ enum ContentIndex {
         withHash hash: [UInt8], sizeBytes: UInt64, for subject: Subject, in tree: DriveTree
     ) throws(StoreError) -> StoredFile? {
         guard sizeBytes >= Self.minFileBytes else { return nil }
-        let cursor = tree.entry.view.scan(
-            CatalogFamilies.rows, KeyRange(prefix: Self.prefix(hash, in: tree.name)))
+        let cursor = tree.entry.view.scan(Tables.filesByContent.prefix(tree.name, hash))
         var visibleCount = 0
         for _ in 0..<Self.maxCandidates {
             guard visibleCount < Self.maxVisibleCandidates, let key = try cursor.next()?.key else {
                 break
             }
-            let number = ItemNumber(atEndOf: key)
+            let number = ItemNumber(atEndOf: key.bytes)
             let found = try tree.view.find(ItemPath(from: number))
             guard try tree.view.access(of: subject, to: found.items) != nil else { continue }
             visibleCount += 1
@@ -47,12 +43,5 @@ enum ContentIndex {
             }
         }
         return nil
-    }
-
-    private static func prefix(_ hash: [UInt8], in drive: BucketName) -> [UInt8] {
-        CatalogKeys.key(.fileByContent) {
-            $0.write(bucketPrefix: drive)
-            $0.writeRaw(hash)
-        }
     }
 }

@@ -55,9 +55,9 @@ import Wire
         /// A client-computed hash of all chunk hashes, by which the client can find the upload
         /// again.
         @Limit(32...32) package var fingerprint: [UInt8]?
-        /// Whether the file is described only at the end, by a `PutFile`. Until then the upload takes
-        /// parts of any size, which count against the quota as they arrive. Its `item` and `folder`
-        /// are the item whose editors may send them.
+        /// Whether the file is described only at the end, by a `PutFile`. Until then the upload
+        /// takes parts of any size, which count against the quota as they arrive. Its `item` and
+        /// `folder` are the item whose editors may send them.
         package var isOpenEnded = false
 
         /// Returns whether the precondition rules out replacing `item`, or creating the file if it
@@ -109,23 +109,9 @@ import Wire
     }
 }
 
-enum FileUploadRows: SlotRowKind {
-    static let section: UInt8 = 32
-    static let firstByte: CatalogKeys.Kind? = .fileUpload
-    static let isIndexed = true
-
-    /// Only finished uploads expire here. The upload sweep aborts abandoned ones.
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        try FileUpload(decoding: value).finished.map {
-            Lifespan(from: $0.time, for: CatalogLimits.completedUploadLifetime)
-        }
-    }
-}
-
 extension Uploads {
     func set(_ upload: FileUpload?, _ name: UploadName) throws(StoreError) {
-        try self.entry.slotRows.set(
-            FileUploadRows.self, CatalogKeys.fileUpload(name), to: upload?.encoded)
+        try self.entry.set(Tables.fileUploads[name.bucket, name.id], to: upload)
     }
 
     /// Records the arrival of a chunk, if the upload is a `FileUpload` that plans its chunks.
@@ -159,17 +145,16 @@ extension Uploads {
     func assemble(_ parts: PartTable, _ blocks: SpanningBlocks, of name: UploadName)
         throws(StoreError)
     {
-        let (family, manifest) = (CatalogFamilies.manifests, name.id.manifest)
-        self.entry.put(
-            family, CatalogKeys.manifest(manifest, in: name.bucket), Manifest.parts(parts).row)
+        let manifest = name.id.manifest
+        self.entry.put(Tables.manifests[name.bucket, manifest], Manifest.parts(parts))
         for block in blocks.all {
-            let key = CatalogKeys.part(block.lastPart, of: manifest, in: name.bucket)
-            guard var part = try self.entry.view.row(family, key, as: ManifestPart.self),
+            let key = Tables.parts[name.bucket, manifest, block.lastPart.rawValue]
+            guard var part = try self.entry.view.get(key),
                 case .chunks(var chunks) = part.content, let last = chunks.indices.last
             else { continue }
             chunks[last].block = block.digest
             part.content = .chunks(chunks)
-            self.entry.put(family, key, part.row)
+            self.entry.put(key, part)
         }
     }
 

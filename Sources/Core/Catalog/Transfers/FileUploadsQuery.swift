@@ -16,9 +16,9 @@ import Wire
         in drive: DriveView, from view: CatalogView
     ) throws -> Page<FileUpload, KeySuffix> {
         let budget = PageBudget(CatalogLimits.listPage, in: view)
-        return try budget.page(at: CatalogKeys.uploads(of: self.drive), after: self.after?.bytes) {
+        return try budget.page(at: Tables.uploads.prefix(self.drive), after: self.after?.bytes) {
             (row) throws(StoreError) in
-            let name = UploadName(bucket: self.drive, id: try row.decoded(as: Upload.self).id)
+            let name = UploadName(bucket: self.drive, id: try row.value().id)
             let upload = try view.fileUpload(name)
             return self.user == nil || upload?.user == self.user ? upload : nil
         }

@@ -4,11 +4,11 @@ import Primitives
 /// Uploads, their parts, and the sweep's queues.
 extension CatalogView {
     package func upload(_ name: UploadName) throws(StoreError) -> Upload? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.upload(name))
+        try self.get(Tables.uploads[name.bucket, name.id])
     }
 
     package func progress(of name: UploadName) throws(StoreError) -> UploadProgress? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.uploadProgress(name))
+        try self.get(Tables.uploadProgress[name.bucket, name.id])
     }
 
     /// Returns the bytes that an upload counts against the quota, or 0 if it isn't open.
@@ -17,47 +17,35 @@ extension CatalogView {
     }
 
     package func completedUpload(_ name: UploadName) throws(StoreError) -> CompletedUpload? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.completedUpload(name))
+        try self.get(Tables.completedUploads[name.bucket, name.id])
     }
 
     /// Returns a bucket's open uploads, including implicit ones, in the order they were opened.
     func uploads(of bucket: BucketName, limit: Int) throws(StoreError) -> [UploadName] {
-        let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.uploads(of: bucket)))
-        var names: [UploadName] = []
-        while names.count < limit, let pair = try cursor.next() {
-            let upload: Upload = try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)
-            names.append(UploadName(bucket: bucket, id: upload.id))
-        }
-        return names
+        try self.values(Tables.uploads.prefix(bucket), limit: limit)
+            .map { UploadName(bucket: bucket, id: $0.id) }
     }
 
     /// Returns one page of a bucket's open uploads, excluding implicit ones (Amazon S3,
     /// ListMultipartUploads). Its cost depends only on its number of entries and common prefixes.
     package func uploads(_ list: ListUploads) throws(StoreError) -> UploadPage {
         let bucket = list.bucket
-        let cursor = self.scan(
-            CatalogFamilies.rows,
-            KeyRange(prefix: CatalogKeys.uploadListing(of: bucket, prefix: list.prefix)))
-        let mayHaveMore =
-            switch list.start {
-            case .beginning: true
-            case .afterKey(let key):
-                Self.seek(cursor, past: CatalogKeys.uploadListing(of: bucket, key: key))
-            case .after(let key, let id):
-                Self.seek(cursor, past: CatalogKeys.uploadListing(of: bucket, key: key, id))
-            case .afterPrefix(let prefix):
-                Self.seek(cursor, past: CatalogKeys.uploadListing(of: bucket, prefix: prefix))
-            }
-        guard mayHaveMore else { return UploadPage() }
+        let cursor = self.scan(Tables.listedUploads.prefix(bucket, startingWith: list.prefix))
+        switch list.start {
+        case .beginning: break
+        case .afterKey(let key): cursor.seek(past: Tables.listedUploads.prefix(bucket, key))
+        case .after(let key, let id): cursor.seek(after: Tables.listedUploads[bucket, key, id])
+        case .afterPrefix(let prefix):
+            cursor.seek(past: Tables.listedUploads.prefix(bucket, startingWith: prefix))
+        }
         return try PageBudget(list.limit, in: self).page(of: cursor) { (row) throws(StoreError) in
-            let upload = try row.decoded(as: ListedUpload.self)
+            let upload = try row.value()
             let key = upload.key.utf8
             guard
                 let prefix = Self.commonPrefix(
                     of: key[...], after: list.prefix.count, list.delimiter)
             else { return (.entry(upload), .after(key, upload.id)) }
-            _ = Self.seek(cursor, past: CatalogKeys.uploadListing(of: bucket, prefix: prefix))
+            cursor.seek(past: Tables.listedUploads.prefix(bucket, startingWith: prefix))
             return (.commonPrefix(prefix), .afterPrefix(prefix))
         }
     }
@@ -70,11 +58,10 @@ extension CatalogView {
         var page = UploadPartPage(revision: progress.revision)
         guard let first = last.map(\.next) ?? .min else { return page }
         let cursor = self.scan(
-            CatalogFamilies.manifests,
-            CatalogKeys.parts(of: name.id.manifest, in: name.bucket, from: first))
+            Tables.parts.prefix(name.bucket, name.id.manifest).from(
+                (name.bucket, name.id.manifest, first.rawValue)))
         page.parts = try PageBudget(limit, in: self).page(of: cursor) { (row) throws(StoreError) in
-            let part: ManifestPart = try Self.decode(
-                row.value, of: CatalogFamilies.manifests, row.key)
+            let part = try row.value()
             return (ListedPart(part), part.number)
         }
         return page
@@ -84,12 +71,10 @@ extension CatalogView {
     package func parts(
         of id: ManifestID, in bucket: BucketName, from first: PartNumber, limit: Int
     ) throws(StoreError) -> Page<ManifestPart, PartNumber> {
-        let cursor = self.scan(
-            CatalogFamilies.manifests, CatalogKeys.parts(of: id, in: bucket, from: first))
+        let cursor = self.scan(Tables.parts.prefix(bucket, id).from((bucket, id, first.rawValue)))
         let budget = PageBudget(limit, bytes: CatalogLimits.partRowsPageBytes, in: self)
         return try budget.page(of: cursor) { (row) throws(StoreError) in
-            let part: ManifestPart = try Self.decode(
-                row.value, of: CatalogFamilies.manifests, row.key)
+            let part = try row.value()
             return (part, part.number)
         }
     }
@@ -104,8 +89,7 @@ extension CatalogView {
     package func chunk(
         _ fingerprint: ChunkFingerprint, in slot: Slot
     ) throws(StoreError) -> ChunkReference? {
-        let key = CatalogKeys.fingerprint(fingerprint, in: slot)
-        guard let found = try self.row(CatalogFamilies.rows, key, as: ChunkReference.self),
+        guard let found = try self.get(Tables.fingerprints[slot, fingerprint.bytes]),
             let row = try self.chunk(found.name, in: slot), row.references > 0
         else { return nil }
         return found
@@ -117,8 +101,8 @@ extension CatalogView {
     package func abandonedUploads(
         untouchedSince time: Timestamp, limit: Int
     ) throws(StoreError) -> [UploadName] {
-        try self.queue(CatalogKeys.uploadAges, upTo: time, limit: limit).map {
-            UploadName(bucket: $0.bucket, id: UploadID(rawValue: $0.number))
+        try self.queue(Tables.uploadsByAge, upTo: time, limit: limit).map {
+            UploadName(bucket: $0.bucket, id: $0.id)
         }
     }
 
@@ -126,10 +110,10 @@ extension CatalogView {
         before time: Timestamp, limit: Int
     ) throws(StoreError) -> [(UploadName, Timestamp)] {
         try self.queue(
-            CatalogKeys.completedUploadAges, upTo: time, limit: limit,
+            Tables.completedByAge, upTo: time, limit: limit,
             maxReads: CatalogLimits.sweepPage
         ).map {
-            (UploadName(bucket: $0.bucket, id: UploadID(rawValue: $0.number)), $0.time)
+            (UploadName(bucket: $0.bucket, id: $0.id), $0.time)
         }
     }
 
@@ -137,32 +121,29 @@ extension CatalogView {
     package func unreferencedManifests(
         before time: Timestamp, limit: Int
     ) throws(StoreError) -> [UnreferencedManifest] {
-        try self.queue(CatalogKeys.unreferencedManifestAges, upTo: time, limit: limit).map {
-            UnreferencedManifest(
-                unreferenced: $0.time, bucket: $0.bucket, manifest: ManifestID(rawValue: $0.number))
+        try self.queue(Tables.unreferencedByAge, upTo: time, limit: limit).map {
+            UnreferencedManifest(unreferenced: $0.time, bucket: $0.bucket, manifest: $0.id)
         }
     }
 
     /// Reads a queue, scanning at most `maxReads` entries, including those in other groups' slots.
-    private func queue(
-        _ prefix: [UInt8], upTo time: Timestamp, limit: Int, maxReads: Int = .max
-    ) throws(StoreError) -> [(time: Timestamp, bucket: BucketName, number: UInt128)] {
-        let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        var found: [(time: Timestamp, bucket: BucketName, number: UInt128)] = []
+    private func queue<ID: KeyNumber>(
+        _ table: IndexTable<Key3<Timestamp, InBucket, ID>>, upTo time: Timestamp, limit: Int,
+        maxReads: Int = .max
+    ) throws(StoreError) -> [(time: Timestamp, bucket: BucketName, id: ID)] {
+        let cursor = self.scan(table.all)
+        var found: [(time: Timestamp, bucket: BucketName, id: ID)] = []
         for _ in 0..<maxReads {
-            guard found.count < min(limit, CatalogLimits.sweepPage), let pair = try cursor.next()
+            guard found.count < min(limit, CatalogLimits.sweepPage),
+                let (queued, bucket, id) = try cursor.next()?.fields(), queued <= time
             else { break }
-            let (queued, bucket, number) = try Self.parse(pair.key, with: CatalogKeys.queued(_:))
-            guard queued <= time else { break }
-            if case .owned = try self.ownership(of: bucket.slot) {
-                found.append((queued, bucket, number))
-            }
+            if try self.owns(bucket.slot) { found.append((queued, bucket, id)) }
         }
         return found
     }
 
     func fileUpload(_ name: UploadName) throws(StoreError) -> FileUpload? {
-        try self.row(CatalogFamilies.rows, CatalogKeys.fileUpload(name))
+        try self.get(Tables.fileUploads[name.bucket, name.id])
     }
 
     /// Returns a drive's open file uploads, in the order they were opened.

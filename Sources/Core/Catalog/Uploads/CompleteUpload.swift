@@ -68,9 +68,7 @@ import Wire
 
         try entry.uploads.deleteRows(of: name)
         let manifest = name.id.manifest
-        entry.put(
-            CatalogFamilies.manifests, CatalogKeys.manifest(manifest, in: name.bucket),
-            Manifest.parts(self.parts).row)
+        entry.put(Tables.manifests[name.bucket, manifest], Manifest.parts(self.parts))
         entry.manifests.queueForSweep(self.leftOut, of: manifest, in: name.bucket)
         try entry.objects.supersede(current, of: self.key, in: bucket)
 

@@ -37,10 +37,7 @@ import Wire
         if !self.isImplicit {
             let listed = ListedUpload(
                 key: self.key, id: id, opened: entry.now, checksum: self.checksum)
-            entry.put(
-                CatalogFamilies.rows,
-                CatalogKeys.uploadListing(of: self.bucket, key: self.key.utf8, id),
-                listed.row)
+            entry.put(Tables.listedUploads[self.bucket, self.key.utf8, id], listed)
         }
         return .uploadOpened(id)
     }

@@ -60,9 +60,7 @@ import Wire
                 return refusal
             }
             try entry.uploads.deleteRows(of: inner)
-            entry.put(
-                CatalogFamilies.manifests, CatalogKeys.manifest(id.manifest, in: bucket),
-                Manifest.parts(parts).row)
+            entry.put(Tables.manifests[bucket, id.manifest], Manifest.parts(parts))
             content = .manifest(id.manifest)
         }
         try self.write(content, to: entry)
@@ -80,8 +78,8 @@ import Wire
     private func heldBytes(after held: UInt64, _ view: CatalogView) throws(StoreError) -> UInt64 {
         // An implicit upload is completed by its own request, and its quota is checked then.
         guard try view.upload(self.upload)?.isImplicit == false else { return held }
-        let key = CatalogKeys.part(self.number, of: self.upload.id.manifest, in: self.upload.bucket)
-        let replaced = try view.row(CatalogFamilies.manifests, key, as: ManifestPart.self)
+        let key = Tables.parts[self.upload.bucket, self.upload.id.manifest, self.number.rawValue]
+        let replaced = try view.get(key)
         let sum = held.adding(-Int64(clamping: replaced?.size ?? 0))
             .adding(Int64(clamping: self.size))
         guard let file = try view.fileUpload(self.upload), !file.plan.isOpenEnded else {
@@ -92,12 +90,12 @@ import Wire
 
     private func write(_ content: PartContent, to entry: OpenEntry) throws(StoreError) {
         let bucket = self.upload.bucket
-        let key = CatalogKeys.part(self.number, of: self.upload.id.manifest, in: bucket)
-        let replaced = try entry.view.row(CatalogFamilies.manifests, key, as: ManifestPart.self)
+        let key = Tables.parts[bucket, self.upload.id.manifest, self.number.rawValue]
+        let replaced = try entry.view.get(key)
         let part = ManifestPart(
             number: self.number, size: self.size, etag: self.etag, sha256: self.sha256,
             checksums: self.checksums, modified: entry.now, content: content)
-        entry.put(CatalogFamilies.manifests, key, part.row)
+        entry.put(key, part)
         if let replaced { try entry.manifests.release(replaced.content, in: bucket) }
     }
 

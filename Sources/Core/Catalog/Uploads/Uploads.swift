@@ -13,11 +13,11 @@ struct Uploads {
         try self.forgetCompleted()
         let name = UploadName(bucket: bucket, id: upload.id)
         let now = self.entry.now
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.upload(name), upload.row)
+        self.entry.put(Tables.uploads[name.bucket, name.id], upload)
         let progress = UploadProgress(revision: 0, touched: now, heldBytes: reservedBytes)
         self.setProgress(of: name, progress)
         try self.entry.quotas.addUsage(Int64(clamping: reservedBytes), to: bucket)
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.uploadAge(name, touched: now), [])
+        self.entry.put(Tables.uploadsByAge[now, name.bucket, name.id])
     }
 
     /// Aborts an upload and queues its parts for the sweep.
@@ -33,32 +33,24 @@ struct Uploads {
         let held = try self.entry.view.heldBytes(of: name)
         try self.entry.quotas.addUsage(-Int64(clamping: held), to: name.bucket)
         let upload = try self.entry.view.upload(name)
-        let progress = try self.entry.view.progress(of: name)
-        self.entry.delete(CatalogFamilies.rows, CatalogKeys.upload(name))
-        self.entry.delete(CatalogFamilies.rows, CatalogKeys.uploadProgress(name))
-        if let progress {
-            self.entry.delete(
-                CatalogFamilies.rows, CatalogKeys.uploadAge(name, touched: progress.touched))
-        }
+        self.entry.delete(Tables.uploads[name.bucket, name.id])
+        try self.entry.set(Tables.uploadProgress[name.bucket, name.id], to: nil)
         if let upload, !upload.isImplicit {
-            self.entry.delete(
-                CatalogFamilies.rows,
-                CatalogKeys.uploadListing(of: name.bucket, key: upload.key.utf8, name.id))
+            self.entry.delete(Tables.listedUploads[name.bucket, upload.key.utf8, name.id])
         }
     }
 
     func setProgress(of name: UploadName, _ progress: UploadProgress) {
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.uploadProgress(name), progress.row)
+        self.entry.put(Tables.uploadProgress[name.bucket, name.id], progress)
     }
 
     /// Records the arrival of a part, at most once per `CatalogLimits.uploadTouchInterval`.
     func touch(_ name: UploadName, _ progress: inout UploadProgress) {
         let now = self.entry.now
         if .zero..<CatalogLimits.uploadTouchInterval ~= now - progress.touched { return }
-        self.entry.delete(
-            CatalogFamilies.rows, CatalogKeys.uploadAge(name, touched: progress.touched))
+        self.entry.delete(Tables.uploadsByAge[progress.touched, name.bucket, name.id])
         progress.touched = now
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.uploadAge(name, touched: now), [])
+        self.entry.put(Tables.uploadsByAge[now, name.bucket, name.id])
     }
 
     /// Stores the result of a completed upload, for a client that missed the response.
@@ -70,9 +62,7 @@ struct Uploads {
         let completed = CompletedUpload(
             key: upload.key, version: head.version, completed: now, size: head.size,
             etag: head.etag, sha256: head.sha256, checksums: head.checksums)
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.completedUpload(name), completed.row)
-        self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.completedUploadAge(name, completed: now), [])
+        try self.entry.add(Tables.completedUploads[name.bucket, name.id], completed)
     }
 
     /// Deletes a bounded number of expired upload results.
@@ -81,9 +71,8 @@ struct Uploads {
             before: self.entry.clock.date(aged: CatalogLimits.completedUploadLifetime),
             limit: CatalogLimits.completedUploadsSwept)
         for (name, completed) in expired {
-            self.entry.delete(CatalogFamilies.rows, CatalogKeys.completedUpload(name))
-            self.entry.delete(
-                CatalogFamilies.rows, CatalogKeys.completedUploadAge(name, completed: completed))
+            self.entry.delete(Tables.completedUploads[name.bucket, name.id])
+            self.entry.delete(Tables.completedByAge[completed, name.bucket, name.id])
         }
     }
 }

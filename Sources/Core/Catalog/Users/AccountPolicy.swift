@@ -14,16 +14,6 @@ import Wire
     package var requiresTwoFactor = false
 }
 
-enum AccountPolicyRows: SlotRowKind {
-    static let section: UInt8 = 46
-    static let firstByte: CatalogKeys.Kind? = .accountPolicy
-    static let key = CatalogKeys.key(.accountPolicy) { $0.write(AccountPolicy.slot.rawValue) }
-
-    static func policy(in view: CatalogView) throws(StoreError) -> AccountPolicy {
-        try view.row(CatalogFamilies.rows, self.key, as: AccountPolicy.self) ?? AccountPolicy()
-    }
-}
-
 /// Changes the account policy. A `nil` property leaves its rule unchanged.
 @Wire package struct ChangeAccountPolicy: Command {
     package static let rules = CommandRules(
@@ -41,10 +31,10 @@ enum AccountPolicyRows: SlotRowKind {
     package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        var policy = try AccountPolicyRows.policy(in: entry.view)
+        var policy = try entry.view.get(Tables.accountPolicy[AccountPolicy.slot]) ?? AccountPolicy()
         policy.hasDirectory = self.hasDirectory ?? policy.hasDirectory
         policy.requiresTwoFactor = self.requiresTwoFactor ?? policy.requiresTwoFactor
-        entry.put(CatalogFamilies.rows, AccountPolicyRows.key, policy.encoded)
+        entry.put(Tables.accountPolicy[AccountPolicy.slot], policy)
         return .policyChanged
     }
 }
@@ -56,6 +46,6 @@ enum AccountPolicyRows: SlotRowKind {
     package var slot: Slot? { AccountPolicy.slot }
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<AccountPolicy> {
-        .found(try AccountPolicyRows.policy(in: view))
+        .found(try view.get(Tables.accountPolicy[AccountPolicy.slot]) ?? AccountPolicy())
     }
 }

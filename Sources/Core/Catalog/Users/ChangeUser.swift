@@ -65,8 +65,7 @@ import Wire
 
 extension OpenEntry {
     func set(_ user: User) throws(StoreError) {
-        try self.slotRows.set(
-            UserRows.self, CatalogKeys.user(user.name), to: user.encoded)
+        try self.set(Tables.users[user.name], to: user)
         self.wakeClients(of: user.name)
         self.invalidateAccess(to: user.name.drive)
     }

@@ -23,19 +23,19 @@ import Wire
     package var slot: Slot? { self.user.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let key = CatalogKeys.userSession(self.token, of: self.user.slot)
+        let key = Tables.userSessions[self.user.slot, self.token.sha256]
         guard
             let pending = try entry.view.users.session(
                 self.login, in: self.user.slot, at: entry.now, isPending: true)?.session,
             pending.user == self.user,
-            try entry.view.row(CatalogFamilies.rows, key, as: UserSession.self) == nil
+            try entry.view.get(key) == nil
         else { return .noPendingSession }
         var session = UserSession(
             token: self.token, user: self.user, epoch: pending.epoch, label: pending.label,
             created: pending.created, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
         session.scope = pending.scope
         try CreateUserSession.delete(pending, in: entry)
-        try entry.slotRows.set(UserSessionRows.self, key, to: session.encoded)
+        try entry.set(key, to: session)
         return .sessionClaimed
     }
 }

@@ -48,13 +48,11 @@ import Wire
         session.isPending = self.terms.purpose == .pendingSession
         if let existing { session = existing }
         session.authenticated = entry.now
-        try entry.slotRows.set(
-            UserSessionRows.self, CatalogKeys.userSession(self.token, of: self.user.slot),
-            to: session.encoded)
+        try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)
         if !isReauthentication {
             // Not `entry.set(user)`: no permission changes, so the user's clients needn't wake.
             user.lastSignIn = entry.now
-            try entry.slotRows.set(UserRows.self, CatalogKeys.user(self.user), to: user.encoded)
+            try entry.set(Tables.users[self.user], to: user)
         }
         var subject = Subject(self.user)
         subject.origin = self.terms.origin
@@ -71,8 +69,7 @@ import Wire
     }
 
     static func delete(_ session: UserSession, in entry: OpenEntry) throws(StoreError) {
-        let key = CatalogKeys.userSession(session.token, of: session.user.slot)
-        try entry.slotRows.set(UserSessionRows.self, key, to: nil)
+        try entry.set(Tables.userSessions[session.user.slot, session.token.sha256], to: nil)
         entry.invalidateAccess(to: session.user.drive)
     }
 }

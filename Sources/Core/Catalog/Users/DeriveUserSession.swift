@@ -32,8 +32,7 @@ import Wire
             token: self.token, user: self.user, epoch: parent.epoch, label: self.origin.label,
             created: entry.now, expires: parent.expires)
         session.scope = .allFiles
-        let key = CatalogKeys.userSession(self.token, of: self.user.slot)
-        try entry.slotRows.set(UserSessionRows.self, key, to: session.encoded)
+        try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)
         var subject = Subject(self.user)
         subject.origin = self.origin
         try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)

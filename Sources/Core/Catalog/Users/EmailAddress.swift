@@ -25,20 +25,6 @@ package struct EmailAddress: Hashable, Sendable, CustomStringConvertible {
     package static func == (a: Self, b: Self) -> Bool { a.text.utf8.elementsEqual(b.text.utf8) }
 }
 
-/// The user who last claimed each email address. A claim counts only while that user's row has the
-/// address as its `confirmedEmail`, so it is never deleted, only replaced.
-enum EmailClaimRows: SlotRowKind {
-    static let section: UInt8 = 45
-    static let firstByte: CatalogKeys.Kind? = .emailClaim
-
-    static func key(of address: EmailAddress) -> [UInt8] {
-        CatalogKeys.key(.emailClaim) {
-            $0.write(address.slot.rawValue)
-            $0.writeRaw(address.text.utf8)
-        }
-    }
-}
-
 /// Claims an email address for a user, unless its claim has changed since the caller read it.
 @Wire package struct ClaimEmail: Command {
     package static let rules = CommandRules(
@@ -61,7 +47,7 @@ enum EmailClaimRows: SlotRowKind {
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let claimant = try EmailClaimQuery(self.address).answer(from: entry.view).found
         guard claimant == self.previous || claimant == self.user else { return .nameTaken }
-        entry.put(CatalogFamilies.rows, EmailClaimRows.key(of: self.address), self.user.encoded)
+        entry.put(Tables.emailClaims[self.address], self.user)
         return .emailClaimed
     }
 }
@@ -75,7 +61,7 @@ enum EmailClaimRows: SlotRowKind {
     package var slot: Slot? { self.address.slot }
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UserName> {
-        try view.row(CatalogFamilies.rows, EmailClaimRows.key(of: self.address), as: UserName.self)
+        try view.get(Tables.emailClaims[self.address])
             .map { .found($0) } ?? .absent
     }
 }

@@ -10,24 +10,6 @@ import Wire
     @Limit(Self.maxCount) package fileprivate(set) var items: [DriveItem] = []
 }
 
-enum FavoriteRows: SlotRowKind {
-    static let section: UInt8 = 42
-    static let firstByte: CatalogKeys.Kind? = .favorites
-
-    fileprivate static func key(of user: UserName) -> [UInt8] {
-        CatalogKeys.key(.favorites) {
-            $0.write(user.slot.rawValue)
-            $0.writeRaw(user.text.utf8)
-        }
-    }
-
-    fileprivate static func favorites(
-        of user: UserName, in view: CatalogView
-    ) throws(StoreError) -> Favorites {
-        try view.row(CatalogFamilies.rows, self.key(of: user)) ?? Favorites()
-    }
-}
-
 /// Returns a user's favorites.
 @Wire package struct FavoritesQuery: Query {
     package static let rules = QueryRules(tag: 126, mayAnswerFromMemory: true)
@@ -37,7 +19,7 @@ enum FavoriteRows: SlotRowKind {
     package var slot: Slot? { self.user.slot }
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Favorites> {
-        .found(try FavoriteRows.favorites(of: self.user, in: view))
+        .found(try view.get(Tables.favorites[self.user]) ?? Favorites())
     }
 }
 
@@ -71,14 +53,12 @@ enum FavoriteRows: SlotRowKind {
     package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        var favorites = try FavoriteRows.favorites(of: self.user, in: entry.view)
+        var favorites = try entry.view.get(Tables.favorites[self.user]) ?? Favorites()
         let removed = Set(self.removed)
         favorites.items.removeAll(where: removed.contains)
         if let added, !favorites.items.contains(added) { favorites.items.insert(added, at: 0) }
         guard favorites.items.count <= Favorites.maxCount else { return .tooManyFavorites }
-        try entry.slotRows.set(
-            FavoriteRows.self, FavoriteRows.key(of: self.user),
-            to: favorites.items.isEmpty ? nil : favorites.encoded)
+        try entry.set(Tables.favorites[self.user], to: favorites.items.isEmpty ? nil : favorites)
         return .favoritesChanged
     }
 }

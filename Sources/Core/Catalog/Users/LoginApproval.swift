@@ -12,29 +12,9 @@ import Wire
 
     package let user: UserName
     package let expires: Timestamp
-}
 
-/// The approvals of sign-ins, by ID.
-enum LoginApprovalRows: SlotRowKind {
-    static let section: UInt8 = 38
-    static let firstByte: CatalogKeys.Kind? = .loginApproval
-    static let isIndexed = true
-
-    static func expiry(of value: [UInt8]) throws(FormatError) -> Lifespan? {
-        Lifespan(
-            until: try LoginApproval(decoding: value).expires,
-            for: .seconds(LoginApproval.lifetimeSeconds))
-    }
-
-    static func slot(of login: TokenHash) -> Slot {
+    fileprivate static func slot(of login: TokenHash) -> Slot {
         Slot(rawValue: UInt16(login.sha256[0]) << 8 | UInt16(login.sha256[1]))
-    }
-
-    static func key(of login: TokenHash) -> [UInt8] {
-        CatalogKeys.key(.loginApproval) {
-            $0.write(self.slot(of: login).rawValue)
-            $0.writeRaw(login.sha256)
-        }
     }
 }
 
@@ -50,16 +30,16 @@ enum LoginApprovalRows: SlotRowKind {
         case approvedByAnotherUser = 207
     }
 
-    package var slot: Slot? { LoginApprovalRows.slot(of: self.login) }
+    package var slot: Slot? { LoginApproval.slot(of: self.login) }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let key = LoginApprovalRows.key(of: self.login)
-        if let first = try entry.view.row(CatalogFamilies.rows, key, as: LoginApproval.self) {
+        let key = Tables.loginApprovals[LoginApproval.slot(of: self.login), self.login.sha256]
+        if let first = try entry.view.get(key) {
             return first.user == self.user ? .loginApproved : .approvedByAnotherUser
         }
         let approval = LoginApproval(
             user: self.user, expires: entry.now + .seconds(Int64(LoginApproval.lifetimeSeconds)))
-        try entry.slotRows.set(LoginApprovalRows.self, key, to: approval.encoded)
+        try entry.set(key, to: approval)
         return .loginApproved
     }
 }
@@ -70,11 +50,10 @@ enum LoginApprovalRows: SlotRowKind {
 
     @Label("_") package let login: TokenHash
 
-    package var slot: Slot? { LoginApprovalRows.slot(of: self.login) }
+    package var slot: Slot? { LoginApproval.slot(of: self.login) }
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<LoginApproval> {
-        let key = LoginApprovalRows.key(of: self.login)
-        return try view.row(CatalogFamilies.rows, key, as: LoginApproval.self).map { .found($0) }
-            ?? .absent
+        let key = Tables.loginApprovals[LoginApproval.slot(of: self.login), self.login.sha256]
+        return try view.get(key).map { .found($0) } ?? .absent
     }
 }

@@ -51,14 +51,13 @@ extension OpenEntry {
             return
         }
         guard let bucket = try self.anyBucket(drive), bucket.owner != heir.owner else { return }
-        let rows = CatalogFamilies.rows
         self.setBucket(drive, bucket.with(owner: heir.owner))
-        self.delete(rows, CatalogKeys.bucket(drive, of: bucket.owner))
-        self.put(rows, CatalogKeys.bucket(drive, of: heir.owner), [])
+        self.delete(Tables.bucketsByOwner[bucket.owner, drive])
+        self.put(Tables.bucketsByOwner[heir.owner, drive])
         self.invalidate(.bucket(drive))
         let notice = ShareNotice(
             item: DriveItem(.root, in: drive), recipient: heir, role: .manager, name: drive.text,
             isFolder: true, sharedBy: former, change: self.version)
-        self.put(rows, CatalogKeys.shareNotice(notice), notice.encoded)
+        self.put(notice.key, notice)
     }
 }

@@ -24,13 +24,6 @@ import Wire
     @Label("_") package let role: DriveRole
 }
 
-enum TeamRows: SlotRowKind {
-    static let section: UInt8 = 31
-    static let firstByte: CatalogKeys.Kind? = .team
-}
-
 extension OpenEntry {
-    func set(_ team: Team) {
-        self.put(CatalogFamilies.rows, CatalogKeys.team(team.name), team.encoded)
-    }
+    func set(_ team: Team) { self.put(Tables.teams[team.name], team) }
 }

@@ -23,12 +23,7 @@ import Wire
     @Limit(CatalogLimits.usersPage) package private(set) var limit: Int = CatalogLimits.usersPage
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<TeamsPage> {
-        let rows = view.scan(CatalogKeys.teams, after: self.after.map { CatalogKeys.team($0) })
-        let teams = try PageBudget(self.limit, in: view).page(of: rows) {
-            (row) throws(StoreError) -> (Team?, UserName) in
-            let team = try row.decoded(as: Team.self)
-            return (try view.owns(team.name.slot) ? team : nil, team.name)
-        }
+        let teams = try view.ownedPage(of: Tables.teams, after: self.after, limit: self.limit)
         return .found(TeamsPage(teams, of: try view.ownedSlots()))
     }
 }

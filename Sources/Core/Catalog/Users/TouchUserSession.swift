@@ -19,13 +19,13 @@ import Wire
     package var slot: Slot? { self.user.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let key = CatalogKeys.userSession(self.token, of: self.user.slot)
+        let key = Tables.userSessions[self.user.slot, self.token.sha256]
         guard
-            var session = try entry.view.row(CatalogFamilies.rows, key, as: UserSession.self),
+            var session = try entry.view.get(key),
             session.user == self.user, entry.now < session.expires
         else { return .noSuchSession }
         session.use(at: entry.now)
-        try entry.slotRows.set(UserSessionRows.self, key, to: session.encoded)
+        try entry.set(key, to: session)
         return .sessionTouched
     }
 }

@@ -46,21 +46,8 @@ import Wire
     @Tag(2) case recoveryCode(TokenHash)
 }
 
-enum TwoFactorRows: SlotRowKind {
-    static let section: UInt8 = 30
-    static let firstByte: CatalogKeys.Kind? = .twoFactor
-    static let isIndexed = true
-
-    static func indexEntries(
-        of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> IndexEntries {
-        IndexEntries(secret: try TwoFactor(decoding: value).wrappedSecret)
-    }
-}
-
 extension OpenEntry {
     func set(_ factor: TwoFactor?, of user: UserName) throws(StoreError) {
-        try self.slotRows.set(
-            TwoFactorRows.self, CatalogKeys.twoFactor(of: user), to: factor?.encoded)
+        try self.set(Tables.twoFactors[user], to: factor)
     }
 }

@@ -10,10 +10,10 @@ import Wire
     @Limit(CatalogLimits.usersPage) package private(set) var limit: Int = CatalogLimits.usersPage
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UsersPage> {
-        let rows = view.scan(CatalogKeys.users, after: self.after.map { CatalogKeys.user($0) })
+        let rows = view.scan(Tables.users.all.after(self.after))
         let users = try PageBudget(self.limit, in: view).page(of: rows) {
             (pair) throws(StoreError) -> (ListedUser?, UserName) in
-            let user = try pair.decoded(as: User.self)
+            let user = try pair.value()
             guard try view.owns(user.name.slot) else { return (nil, user.name) }
             let drive = view.drive(user.name.drive)
             let row = try drive.row()

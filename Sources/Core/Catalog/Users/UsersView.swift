@@ -11,11 +11,11 @@ package struct UsersView {
     init(_ view: CatalogView) { self.view = view }
 
     package func user(_ name: UserName) throws(StoreError) -> User? {
-        try self.view.row(CatalogFamilies.rows, CatalogKeys.user(name))
+        try self.view.get(Tables.users[name])
     }
 
     package func team(_ name: UserName) throws(StoreError) -> Team? {
-        try self.view.row(CatalogFamilies.rows, CatalogKeys.team(name))
+        try self.view.get(Tables.teams[name])
     }
 
     /// Returns whether a user or team has this name, even a deleted one.
@@ -25,7 +25,7 @@ package struct UsersView {
     }
 
     package func twoFactor(of name: UserName) throws(StoreError) -> TwoFactor? {
-        try self.view.row(CatalogFamilies.rows, CatalogKeys.twoFactor(of: name))
+        try self.view.get(Tables.twoFactors[name])
     }
 
     /// Returns a session and its user, or `nil` if it has expired or was revoked, or the user is
@@ -37,8 +37,7 @@ package struct UsersView {
     package func session(
         _ token: TokenHash, in slot: Slot, at time: Timestamp, isPending: Bool = false
     ) throws(StoreError) -> (session: UserSession, user: User)? {
-        let key = CatalogKeys.userSession(token, of: slot)
-        guard let session = try self.view.row(CatalogFamilies.rows, key, as: UserSession.self),
+        guard let session = try self.view.get(Tables.userSessions[slot, token.sha256]),
             session.isPending == isPending, session.expires > time,
             let user = try self.user(session.user), !user.isDisabled,
             user.sessionEpoch == session.epoch
@@ -48,17 +47,11 @@ package struct UsersView {
 
     /// Returns all stored sessions of a user, including expired ones and those of earlier epochs.
     package func sessions(of user: UserName) throws(StoreError) -> [UserSession] {
-        let prefix = CatalogKeys.sessions(of: user)
-        let cursor = self.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        var sessions: [UserSession] = []
-        while let pair = try cursor.next() {
-            guard let token = TokenHash(sha256: Array(pair.key.dropFirst(prefix.count))),
-                let session = try self.view.row(
-                    CatalogFamilies.rows, CatalogKeys.userSession(token, of: user.slot),
-                    as: UserSession.self)
+        try self.view.collect(Tables.sessionsByUser.prefix(user.drive)) {
+            (row) throws(StoreError) in
+            guard let session = try self.view.get(Tables.userSessions[user.slot, row.fields().1])
             else { throw .corrupt("the session index of \(user) refers to a missing session") }
-            sessions.append(session)
+            return session
         }
-        return sessions
     }
 }

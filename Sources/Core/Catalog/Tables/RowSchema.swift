@@ -1,0 +1,85 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// The registry of all tables. A command that writes any other row is rolled back, because an
+/// undecodable row would fail every command and query that reads it.
+package enum RowSchema {
+    static let kinds: [RowKind] = [
+        // Groups.
+        Tables.applied.kind, Tables.configuration.kind, Tables.clock.kind, Tables.masterKeys.kind,
+        Tables.repairLedger.kind, Tables.backupLease.kind, Tables.sessionCount.kind,
+        Tables.sessions.kind, Tables.sessionsByLastUse.kind, Tables.results.kind, Tables.slots.kind,
+        Tables.slotImports.kind, Tables.slotDrops.kind, Tables.ownedSlots.kind,
+        Tables.expiries.kind, Tables.cluster.kind, Tables.layout.kind, Tables.groupTable.kind,
+        Tables.versionTable.kind, Tables.maxNodeID.kind, Tables.nodesVersion.kind,
+        Tables.nodes.kind, Tables.enrollments.kind, Tables.linkKeys.kind, Tables.backupStatus.kind,
+        Tables.restore.kind,
+        // Objects.
+        Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.settings.kind, Tables.usages.kind,
+        Tables.charges.kind, Tables.revokedLinks.kind, Tables.versionScans.kind, Tables.heads.kind,
+        Tables.versions.kind, Tables.nullVersions.kind, Tables.manifests.kind, Tables.parts.kind,
+        Tables.manifestReferences.kind, Tables.unreferenced.kind, Tables.unreferencedByAge.kind,
+        Tables.uploads.kind, Tables.uploadProgress.kind, Tables.uploadsByAge.kind,
+        Tables.listedUploads.kind, Tables.completedUploads.kind, Tables.completedByAge.kind,
+        Tables.chunks.kind, Tables.chunkQueues.kind, Tables.deletions.kind,
+        Tables.pendingCopies.kind, Tables.fingerprints.kind,
+        // Drives.
+        Tables.drives.kind, Tables.items.kind, Tables.itemLocations.kind,
+        Tables.filesByContent.kind, Tables.thumbnails.kind, Tables.itemChanges.kind,
+        Tables.tombstones.kind, Tables.fileVersions.kind, Tables.trash.kind, Tables.history.kind,
+        Tables.historyIDs.kind, Tables.changeTimes.kind, Tables.audit.kind, Tables.locks.kind,
+        Tables.fences.kind, Tables.fileUploads.kind, Tables.receipts.kind, Tables.grants.kind,
+        Tables.shareNotices.kind, Tables.links.kind, Tables.linksByItem.kind,
+        // Users.
+        Tables.users.kind, Tables.teams.kind, Tables.accountPolicy.kind, Tables.emailClaims.kind,
+        Tables.accessKeys.kind, Tables.twoFactors.kind, Tables.userSessions.kind,
+        Tables.sessionsByUser.kind, Tables.loginApprovals.kind, Tables.shares.kind,
+        Tables.mounts.kind, Tables.favorites.kind, Tables.jobs.kind, Tables.inboxes.kind,
+        Tables.notifications.kind,
+    ]
+
+    /// The tables of the `rows` family, by the first byte of their keys.
+    static let kindsByByte: [RowKind?] = (0...UInt8.max).map { byte in
+        let kinds = Self.kinds.filter { $0.byte == byte }
+        invariant(kinds.count <= 1, "the keys of two tables begin with \(byte)")
+        return kinds.first
+    }
+
+    /// The first bytes of all keys in the `rows` family.
+    package static let firstBytes = Self.kinds.compactMap(\.byte).sorted()
+
+    /// The key of the `AppliedPosition`, from which meta nodes read the durable position.
+    package static let appliedKey = Tables.applied.key.bytes
+
+    /// The parser of each table's keys.
+    package static var keyParsers: [([UInt8]) throws -> Any] { Self.kinds.map { $0.parseKey } }
+
+    /// Validates a value by decoding it as the type that its key requires.
+    ///
+    /// - Throws: `FormatError` if the key is of no known kind, or the value can't be decoded or is
+    ///   too large for a slot move or a restore.
+    package static func check(
+        _ value: [UInt8], at key: [UInt8], in family: Family
+    ) throws(FormatError) {
+        let kind = try self.kind(of: key, in: family)
+        _ = try kind.valueType?.init(decoding: value)
+        let staysInGroup = kind.valueType != nil && kind.byte != nil && kind.section == nil
+        guard value.count <= CatalogLimits.rowValueBytes || staysInGroup else {
+            throw .invalid(field: "row size", offset: 0)
+        }
+    }
+
+    private static func kind(of key: [UInt8], in family: Family) throws(FormatError) -> RowKind {
+        if family.index == CatalogFamilies.heads.index { return Tables.heads.kind }
+        if family.index == CatalogFamilies.manifests.index {
+            var reader = KeyReader(key)
+            let part = try Key3<InBucket, ManifestID, TrailingBytes>.read(from: &reader).2
+            return part.isEmpty ? Tables.manifests.kind : Tables.parts.kind
+        }
+        guard let byte = key.first, let kind = self.kindsByByte[Int(byte)] else {
+            throw .invalid(field: "row kind", offset: 0)
+        }
+        return kind
+    }
+}

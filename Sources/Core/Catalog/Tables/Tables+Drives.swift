@@ -1,0 +1,109 @@
+import OrderedStorage
+import Primitives
+
+extension Tables {
+    static let drives = Table<InBucket, Drive>(0x49, section: 17)
+
+    // MARK: Items
+
+    /// The files and folders of drives, keyed by parent and `ItemName.key`. A folder's children
+    /// form one key range, and renaming a folder doesn't touch its descendants.
+    static let items = Table<ItemKey, Item>(
+        0x4a, section: 18, matches: { $0.1 == $1.location },
+        indexes: { IndexEntries(keys: $1.index(in: $0.0)) },
+        lifespan: { $0.expires }, expire: Item.expire)
+    typealias ItemKey = Key2<InBucket, ItemLocation>
+
+    /// Returns a folder's children, including those in the trash.
+    static func contents(of folder: ItemNumber, in drive: BucketName) -> RowRange<ItemKey, Item> {
+        Self.items.prefix(drive).narrowed { $0.write(folder.rawValue) }
+    }
+
+    static func children(of folder: ItemNumber, in drive: BucketName) -> RowRange<ItemKey, Item> {
+        Self.items.prefix(drive, .child(of: folder, key: []))
+    }
+
+    static let itemLocations = Table<Key2<InBucket, ItemNumber>, ItemLocation>(0x4b, section: 19)
+    /// See `ContentIndex`. Newest first, because old copies are more often inside deleted folders.
+    static let filesByContent = IndexTable<
+        Key3<InBucket, HashBytes, Key2<Descending<UInt64>, ItemNumber>>
+    >(0x78)
+    /// The thumbnails of files. Versions and copies with the same content share them, and they are
+    /// deleted with the content.
+    static let thumbnails = Table<Key2<InBucket, ManifestID>, ThumbnailRow>(0x6f, section: 35)
+
+    // MARK: History
+
+    /// A folder, a change number, and the child that changed.
+    typealias ChangeKey = Key3<InBucket, ItemNumber, Key2<VersionID, ItemNumber>>
+    static let itemChanges = IndexTable<ChangeKey>(0x64)
+    static let tombstones = Table<ChangeKey, ItemTombstone>(
+        0x4c, section: 20,
+        lifespan: { Lifespan(from: $0.time, for: CatalogLimits.itemTombstoneLifetime) },
+        expire: ItemTombstone.expire)
+
+    /// The old versions of files.
+    static let fileVersions = Table<Key3<InBucket, ItemNumber, Descending<VersionID>>, FileVersion>(
+        0x4d, section: 21, indexes: { IndexEntries(keys: [$1.indexKey(at: $0)]) },
+        lifespan: { Lifespan(from: $0.replaced, for: CatalogLimits.historyLifetime) },
+        expire: FileVersion.expire)
+    static let trash = IndexTable<Key3<InBucket, Descending<Timestamp>, ItemNumber>>(0x65)
+    /// The rows of a drive's trash and old versions, oldest first.
+    static let history = IndexTable<Key3<InBucket, Timestamp, SlotRowName>>(0x68)
+
+    /// The history IDs of the log entries that changed a drive, which prove that a cursor is from
+    /// the drive's history and not from one that a restored snapshot has undone.
+    ///
+    /// A folder's own row has its newest ID. A row is written here when that is replaced, so a
+    /// cursor lasts as long as the tombstones after it, however long its folder was quiet.
+    static let historyIDs = Table<Key2<InBucket, VersionID>, Timestamp>(
+        0x76, section: 47,
+        lifespan: { Lifespan(from: $0, for: CatalogLimits.itemTombstoneLifetime) })
+    /// The `VersionID.entry` of each change to a drive. It turns a time into a change number.
+    static let changeTimes = Table<Key3<InBucket, Timestamp, UInt64>, Timestamp>(
+        0x9a, section: 48, lifespan: { Lifespan(from: $0, for: CatalogLimits.historyLifetime) })
+
+    static let audit = Table<AuditKey, AuditEntry>(
+        0x6a, section: 29, lifespan: { Lifespan(from: $0.time, for: CatalogLimits.auditLifetime) })
+    /// A time, the `VersionID.position` of a command, and an ordinal among that command's entries.
+    typealias AuditKey = Key3<InBucket, Descending<Timestamp>, Key2<Descending<UInt64>, UInt16>>
+
+    // MARK: Writers
+
+    /// The locks of each locked item, keyed by the item numbers on its path.
+    ///
+    /// Moving or deleting an item releases the locks on it and below it (RFC 4918 §7.6), so a key
+    /// never changes, and the locks of a subtree are one key range.
+    static let locks = Table<Key2<InBucket, TrailingBytes>, ItemLocks>(
+        0x70, section: 40, lifespan: { $0.lifespan }, expire: ItemLocks.expire)
+    static let fences = Table<Key2<InBucket, Trailing<UserName>>, Fences>(
+        0x75, section: 41, lifespan: { Lifespan(until: $0.expires, for: Fences.lifetime) })
+    // Only finished uploads expire here. The upload sweep aborts abandoned ones.
+    static let fileUploads = Table<Key2<InBucket, UploadID>, FileUpload>(
+        0x6b, section: 32,
+        lifespan: {
+            $0.finished.map { Lifespan(from: $0.time, for: CatalogLimits.completedUploadLifetime) }
+        })
+    static let receipts = Table<ReceiptKey, UploadReceipt>(
+        0x74, section: 39,
+        lifespan: { Lifespan(until: $0.expires, for: UploadReceipt.lifetime).stamped() })
+    /// A folder, an uploader, and the `ItemName.key` that they requested.
+    typealias ReceiptKey = Key3<InBucket, ItemNumber, Key2<Escaped<UserName>, TrailingBytes>>
+
+    // MARK: Sharing
+
+    /// An item, and the user or team that it is shared with.
+    typealias GrantKey = Key3<InBucket, ItemNumber, Trailing<UserName>>
+    /// The roles that users and teams have on items in drives that they don't own.
+    static let grants = Table<GrantKey, Grant>(
+        0x59, section: 24, lifespan: { $0.lifespan }, expire: Grant.expire)
+    /// The notices that the recipient's group hasn't recorded yet.
+    static let shareNotices = Table<GrantKey, ShareNotice>(0x5a, section: 25)
+    /// The shared links, by the hash of their secret.
+    static let links = Table<Key2<Slot, HashBytes>, DriveLink>(
+        0x5c, section: 27, matches: { $0 == ($1.item.drive.slot, $1.token.sha256) },
+        indexes: { IndexEntries(keys: [Self.linksByItem[$1.item.drive, $1.item.number, $0.1]]) },
+        lifespan: { link in link.expires.map { Lifespan(start: link.created, end: $0) } },
+        expire: { (link, _, entry) throws(StoreError) in try DriveLink.delete([link], in: entry) })
+    static let linksByItem = IndexTable<Key3<InBucket, ItemNumber, HashBytes>>(0x67)
+}

@@ -1,0 +1,101 @@
+import OrderedStorage
+import Primitives
+
+extension Tables {
+    // MARK: Buckets
+
+    static let buckets = Table<ByName<BucketName>, Bucket>(
+        0x40, section: 1, matches: { $0 == $1.name },
+        indexes: { IndexEntries(keys: [Self.bucketsByOwner[$1.owner, $0]]) },
+        secret: { StoredSecret(place: .bucket($0), envelope: $1.wrappedKey) })
+    static let bucketsByOwner = IndexTable<Key2<Escaped<OwnerID>, Trailing<BucketName>>>(0x41)
+    static let settings = Table<Key2<InBucket, BucketSetting>, BucketSettingValue>(
+        0x48, section: 16)
+    static let usages = Table<Key2<InBucket, Trailing<OwnerID>>, BucketUsage>(0x7b, section: 36)
+    // A charge may be for a bucket that a backup lacks. The leaders charge the others again.
+    static let charges = Table<InBucket, BucketCharges>(0x7c, section: 37, isRestored: false)
+    /// The expiry and number of each `RevokedLink`, so that expired ones come first.
+    static let revokedLinks = IndexTable<Key3<InBucket, Int64, UInt64>>(0x45, section: 13)
+    static let versionScans = Table<InBucket, VersionScan>(
+        0x5d, section: 28, lifespan: { Lifespan(start: $0.due, end: $0.due, stamp: $0.queued) },
+        restamp: VersionScan.restamp)
+
+    // MARK: Objects
+
+    /// The current versions of objects.
+    static let heads = Table<Key2<InBucket, TrailingBytes>, ObjectHead>(
+        in: CatalogFamilies.heads, section: 11)
+    /// Noncurrent versions and delete markers, by object key and `VersionID.place`.
+    static let versions = Table<VersionKey, ObjectVersion>(0x46, section: 14)
+    typealias VersionKey = Key3<InBucket, EscapedBytes, Descending<UInt64>>
+    /// The position of each object's noncurrent `null` version.
+    static let nullVersions = Table<Key2<InBucket, TrailingBytes>, StoredCount>(0x47, section: 15)
+
+    // MARK: Manifests
+
+    static let manifests = Table<Key2<InBucket, ManifestID>, Manifest>(
+        in: CatalogFamilies.manifests, section: 12)
+    /// The parts of manifests, by number. They follow their root, and move in its section.
+    static let parts = Table<Key3<InBucket, ManifestID, UInt16>, ManifestPart>(
+        in: CatalogFamilies.manifests)
+    /// The reference counts of manifests that have more than one reference.
+    static let manifestReferences = Table<Key2<InBucket, ManifestID>, StoredCount>(0x44, section: 4)
+    static let unreferenced = Table<Key3<InBucket, ManifestID, Timestamp>, UnreferencedParts>(
+        0x56, section: 9,
+        indexes: { key, _ in IndexEntries(keys: [Self.unreferencedByAge[key.2, key.0, key.1]]) })
+    static let unreferencedByAge = IndexTable<Key3<Timestamp, InBucket, ManifestID>>(0x58)
+
+    // MARK: Uploads
+
+    /// The open uploads, in the order in which they were opened.
+    static let uploads = Table<Key2<InBucket, UploadID>, Upload>(0x50, section: 5)
+    static let uploadProgress = Table<Key2<InBucket, UploadID>, UploadProgress>(
+        0x51, section: 6,
+        indexes: { IndexEntries(keys: [Self.uploadsByAge[$1.touched, $0.0, $0.1]]) })
+    static let uploadsByAge = IndexTable<Key3<Timestamp, InBucket, UploadID>>(0x53)
+    /// The uploads that aren't implicit, by object key.
+    static let listedUploads = Table<Key3<InBucket, EscapedBytes, UploadID>, ListedUpload>(
+        0x52, section: 7)
+    static let completedUploads = Table<Key2<InBucket, UploadID>, CompletedUpload>(
+        0x54, section: 8,
+        indexes: { IndexEntries(keys: [Self.completedByAge[$1.completed, $0.0, $0.1]]) })
+    static let completedByAge = IndexTable<Key3<Timestamp, InBucket, UploadID>>(0x55)
+
+    // MARK: Chunks
+
+    static let chunks = Table<ChunkByHash, ChunkRow>(
+        0x43, section: 3,
+        indexes: { IndexEntries(keys: $1.indexKeys(of: $0), repairs: RepairCount($1)) })
+    static let chunkQueues = IndexTable<Key3<ChunkQueue, Timestamp, ChunkKey>>(0x60)
+    static let deletions = IndexTable<Key2<NodeID, ChunkKey>>(0x61)
+    /// The copies that each node must create, by `PendingCopyCursor.copyCount`.
+    static let pendingCopies = IndexTable<Key3<NodeID, UInt8, ChunkKey>>(0x62)
+    /// The chunk of each `ChunkFingerprint`. Buckets never share one, so the key has no bucket.
+    static let fingerprints = Table<Key2<Slot, HashBytes>, ChunkReference>(0x57, section: 10)
+}
+
+extension ChunkKey: KeyFormat {
+    static func write(_ chunk: Self, to key: inout KeyWriter) {
+        Key3<Slot, UInt64, UInt64>.write((chunk.slot, chunk.name.high, chunk.name.low), to: &key)
+    }
+
+    static func read(from key: inout KeyReader) throws(FormatError) -> Self {
+        let (slot, high, low) = try Key3<Slot, UInt64, UInt64>.read(from: &key)
+        return Self(slot: slot, name: ChunkName(high: high, low: low))
+    }
+}
+
+/// Slot ‖ first 20 bits of the name's hash ‖ name. No layout uses more partition bits, so within a
+/// slot each partition's chunks form one key range under every layout.
+enum ChunkByHash: KeyFormat {
+    static func write(_ chunk: ChunkKey, to key: inout KeyWriter) {
+        key.write(chunk.slot.rawValue)
+        key.write(chunk.name.partition(partitionBits: 20).rawValue)
+        Key2<UInt64, UInt64>.write((chunk.name.high, chunk.name.low), to: &key)
+    }
+
+    static func read(from key: inout KeyReader) throws(FormatError) -> ChunkKey {
+        let (slot, _) = (try Slot.read(from: &key), try key.read(UInt32.self))
+        return ChunkKey(slot: slot, name: ChunkName(high: try key.read(), low: try key.read()))
+    }
+}

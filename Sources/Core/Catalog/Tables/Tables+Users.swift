@@ -1,0 +1,71 @@
+import OrderedStorage
+import Primitives
+
+/// The rows of users and teams. A key that begins with a bucket names their own drive.
+extension Tables {
+    static let users = Table<ByName<UserName>, User>(0x4e, section: 22)
+    static let teams = Table<ByName<UserName>, Team>(0x69, section: 31)
+    static let accountPolicy = Table<Slot, AccountPolicy>(0x84, section: 46)
+    /// The user who last claimed each email address. A claim counts only while that user's row has
+    /// the address as its `confirmedEmail`, so it is never deleted, only replaced.
+    static let emailClaims = Table<ByName<EmailAddress>, UserName>(0x83, section: 45)
+
+    // MARK: Credentials
+
+    static let accessKeys = Table<ByName<AccessKeyID>, AccessKey>(
+        0x42, section: 2, matches: { $0 == $1.id },
+        secret: { StoredSecret(place: .accessKey($0), envelope: $1.wrappedSecret) })
+    static let twoFactors = Table<ByName<UserName>, TwoFactor>(
+        0x6c, section: 30,
+        secret: { StoredSecret(place: .twoFactor($0), envelope: $1.wrappedSecret) })
+    /// The sessions of users, by token hash.
+    static let userSessions = Table<Key2<Slot, HashBytes>, UserSession>(
+        0x4f, section: 23, isRestored: false, matches: { $0 == ($1.user.slot, $1.token.sha256) },
+        indexes: { IndexEntries(keys: [Self.sessionsByUser[$1.user.drive, $0.1]]) },
+        lifespan: { $0.lifespan }, restamp: UserSession.restamp)
+    static let sessionsByUser = IndexTable<Key2<InBucket, HashBytes>>(0x66)
+    /// The approvals of sign-ins, by ID.
+    static let loginApprovals = Table<Key2<Slot, HashBytes>, LoginApproval>(
+        0x73, section: 38, isRestored: false,
+        lifespan: { Lifespan(until: $0.expires, for: .seconds(LoginApproval.lifetimeSeconds)) })
+
+    // MARK: Lists
+
+    /// The items shared with each user or team.
+    static let shares = Table<Key3<InBucket, Escaped<BucketName>, ItemNumber>, Share>(
+        0x5b, section: 26,
+        lifespan: {
+            $0.revoked.map { Lifespan(from: $0, for: CatalogLimits.itemTombstoneLifetime) }
+        })
+    static let mounts = Table<ByName<UserName>, MountTable>(0x6e, section: 34)
+    static let favorites = Table<ByName<UserName>, Favorites>(0x87, section: 42)
+    /// The running and recent jobs. Correcting a stamp lets a stalled job be resumed.
+    static let jobs = Table<Key2<InBucket, UInt64>, DriveJob>(
+        0x6d, section: 33,
+        lifespan: { Lifespan(from: $0.updated, for: CatalogLimits.jobLifetime).stamped() },
+        restamp: { (job, key, entry) throws(StoreError) in
+            try entry.set(key, to: job.recorded(at: entry.now))
+        })
+    static let inboxes = Table<InBucket, Inbox>(0x81, section: 44)
+    /// The notifications that haven't reached all their recipients yet, by origin and recipient.
+    static let notifications = Table<Key3<InBucket, Escaped<UserName>, Topic>, UserNotification>(
+        0x80, section: 43)
+    typealias Topic = Key3<UserNotification.Kind, Escaped<BucketName>, ItemNumber>
+}
+
+extension UserSession {
+    fileprivate var lifespan: Lifespan {
+        let used = self.lastUsed ?? self.created
+        return Lifespan(start: used, end: self.expires, stamp: max(used, self.authenticated))
+    }
+
+    /// Cuts the session to its lifetime. Its sign-in must not become recent when that date comes.
+    fileprivate static func restamp(_ old: Self, at key: RowKey<Self>, in entry: OpenEntry)
+        throws(StoreError)
+    {
+        var session = old
+        if session.lastUsed ?? session.created > entry.now { session.use(at: entry.now) }
+        if session.authenticated > entry.now { session.authenticated = Timestamp(milliseconds: 0) }
+        try entry.set(key, to: session)
+    }
+}
