@@ -39,6 +39,9 @@ actor ChaosWorkload {
     private var openDeletes: [String: Int] = [:]
     /// The number of each drive's shared files that have been retired.
     private var retired: [String: Int] = [:]
+    /// The first write to each file. A download draws from these, so it can race an upload.
+    private var firstWrites: [FileRequest] = []
+    private var writtenPaths: Set<String> = []
     private var isEnding = false
     private(set) var writtenBytes = 0
     private(set) var lastFailure: String?
@@ -156,8 +159,8 @@ actor ChaosWorkload {
             return FileRequest(
                 edge: nil, api: .s3, drive: drive, name: name, action: self.put(number))
         case .download:
-            let earlier = self.history.entries.randomElement(using: &self.generator)
-            if let earlier { return earlier.request.read(through: nil) }
+            let earlier = self.firstWrites.randomElement(using: &self.generator)
+            if let earlier { return earlier.read(through: nil) }
         case .put: action = self.put(number)
         case .get: break
         case .delete:
@@ -189,6 +192,7 @@ actor ChaosWorkload {
         let queue = request.edge.map { "\(path) \($0)" } ?? "\(request.drive) \(isRead)"
         guard self.inFlight[queue, default: 0] < self.plan.maxInFlight else { return }
         self.inFlight[queue, default: 0] += 1
+        if !isRead, self.writtenPaths.insert(path).inserted { self.firstWrites.append(request) }
         if request.action == .delete { self.openDeletes[path, default: 0] += 1 }
         let entry = await self.record(request)
         self.inFlight[queue, default: 0] -= 1
