@@ -11,9 +11,9 @@ enum ShareOperations {
     static func withMe(_ request: FilesRequest) async throws {
         let subject = try request.subject
         var entries: [ShareDocument] = []
+        let shares = try await request.userDrives.shares()
+        let places = try await request.userDrives.find(shares.map(\.notice.item))
         let user = try request.userDrives
-        let shares = try await user.shares()
-        let places = await user.find(shares.map(\.notice.item))
         let uploaders = await DriveAccess.concurrently(shares) { share in
             try await user.confirmsUploader(share)
         }
@@ -27,8 +27,7 @@ enum ShareOperations {
             } catch is DriveRefusal {
                 // The item was deleted or access was just revoked, unless the user is an uploader,
                 // who sees only its name.
-                guard try isUploader.get()
-                else { continue }
+                guard try isUploader.get() else { continue }
                 file = FileDocument.make(notice)
             }
             entries.append(
