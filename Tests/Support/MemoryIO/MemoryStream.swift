@@ -134,7 +134,8 @@ package final class MemoryStream: ByteStream, @unchecked Sendable {
                 loop.cancel(timer)
                 continuation.resume(returning: inTime)
             }
-            if register({ finish(true) }) {
+            // Another task may have closed the stream since the check above.
+            if !self.isClosed, register({ finish(true) }) {
                 timer = loop.after(deadline) { finish(false) }
             } else {
                 finish(true)
