@@ -1808,8 +1808,8 @@ paths:
                   minimum: 262144
                   nullable: true
                   description: >-
-                    Defaults to 4 MiB, or more if the file would have over 10,000 chunks. An upload that is resumed by
-                    its `content_hash` keeps its chunk size. Files over 4 GiB, and keeping `blocks`, need a multiple of 4 MiB
+                    Defaults to 4 MiB, or more if the file would have over 10,000 chunks. An upload resumed by its
+                    `content_hash` alone keeps its chunk size. Files over 4 GiB, and keeping `blocks`, need a multiple of 4 MiB
                 content_hash:
                   type: string
                   nullable: true

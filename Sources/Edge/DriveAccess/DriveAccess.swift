@@ -258,7 +258,7 @@ package final class DriveAccess: Sendable {
     }
 
     /// Returns the size at which to cut off a body without a length, which no preflight can judge.
-    private func quotaBytes(for upload: Upload, deadline: Instant) async throws -> UInt64 {
+    func quotaBytes(for upload: Upload, deadline: Instant) async throws -> UInt64 {
         guard upload.stated.sizeBytes == nil,
             let free = try await self.freeBytes(in: upload.drive, deadline: deadline)
         else { return .max }

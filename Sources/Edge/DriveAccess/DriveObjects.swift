@@ -183,6 +183,7 @@ package struct DriveObjects: ObjectStore {
         checksum: UploadChecksum?, deadline: Instant
     ) async throws -> UploadID {
         try Self.check(attributes)
+        if key == OpenFileUpload.key { throw DriveObjectError.unusablePath("the key is reserved") }
         return try await self.objects.openUpload(
             of: key, in: bucket, attributes: attributes, checksum: checksum, deadline: deadline)
     }

@@ -205,6 +205,12 @@ import Testing
                 let file = try await ben.get("files?path=ben/\(name)")
                 file.has(["content_hash": plain.value("content_hash")])
                 try await ben.get("files/\(file.string("id"))/sums").has(["blocks": sums])
+                // This call knows only recorded hashes.
+                let block: JSONValue = [
+                    "id": .text(content.chunks()[0].sha256), "status": "uploaded",
+                ]
+                try await ben.expect(
+                    200, "PATCH /files/\(file.string("id"))/chunks", ["chunks": [block]])
                 // A later version can keep a block that consists of whole parts.
                 let edit: JSONValue = [
                     "file_id": file.value("id"), "size": .integer(content.count + 1),
@@ -214,6 +220,84 @@ import Testing
                 try await ben.expect(201, "POST uploads", edit)
                     .has(["missing": [[partBytes == 256 << 10 ? 2 : 1, 2]]])
             }
+        }
+    }
+
+    @Test func `named chunks don't resume an upload with another chunk size`() throws {
+        try APIClient.run { _, ben in
+            let content = [UInt8].large([UInt8].blockBytes)
+            let (size, hash) = (JSONValue.integer(content.count), JSONValue.text(content.sha256))
+            let plan: JSONValue = [
+                "path": "ben/a", "size": size, "content_hash": .text(content.contentHash),
+            ]
+            try await ben.expect(201, "POST uploads", plan.with(["chunk_size": 262_144]))
+            try await ben.expect(201, "POST uploads", plan).has(["chunk_count": 16])
+            try await ben.expect(201, "POST uploads", plan.with(["chunks": [hash]]))
+                .has(["chunk_count": 1])
+            let named: JSONValue = [
+                "name": "a", "size": size, "chunks": [["id": hash, "size": size]],
+            ]
+            try await ben.expect(201, "POST /files/presigned-url", named).has(["chunk_size": size])
+        }
+    }
+
+    @Test func `the uploads of other APIs are out of reach for S3`() throws {
+        try APIClient.run { _, ben in
+            let id = try await ben.expect(201, "POST uploads", ["path": "ben/a", "size": 1])
+                .string("id")
+            for key in ["file", "%2Ffile"] {
+                let target = "/ben/\(key)?uploadId=\(id.dropFirst("ben:".count))"
+                try await ben.expect(404, "PUT \(target)&partNumber=1", text: "long")
+                try await ben.expect(404, "GET \(target)")
+                try await ben.expect(404, "DELETE \(target)")
+            }
+            expectTrue(try await !ben.get("/ben?uploads").text.contains("<Upload>"))
+            try await ben.expect(200, "PUT uploads/\(id)/chunks/1", text: "x")
+        }
+    }
+
+    @Test func `parts can't take a folder's name, and are kept`() throws {
+        try APIClient.run { _, ben in
+            try await ben.create("ben/a/b")
+            expectEqual(try await Self.uploadParts(to: "a", as: ben).status, .conflict)
+            try await ben.get("me").has(["drive": ["upload_bytes": 20_000]])
+        }
+    }
+
+    @Test func `only a manager's cancel reaches an open-ended upload by its ID`() throws {
+        try APIClient.run { _, ben in
+            let begun = try await ben.expect(200, "POST /api/initiate-upload", ["fileName": "a"])
+            let target = "uploads/ben:\(begun.string("uploadId"))"
+            let scoped = try await ben.signIn(["scope": ["role": "editor"]])
+            try await scoped.expect(404, "DELETE \(target)")
+            try await ben.expect(404, "GET \(target)")
+            try await ben.expect(204, "DELETE \(target)")
+        }
+    }
+
+    @Test func `chunks can replace a file in a full drive, and share that credit`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 21_000])
+            let id = try await ben.expect(201, "PUT content/ben/a", body: Self.content).string("id")
+            try await ben.grant("editor", on: id, to: "ada")
+            try await ada.accept(id)
+            expectTrue(try await Self.uploadChunks(to: "a%20(ben)", as: ada).status.isSuccess)
+            for status in [201, 507] {
+                let folder = "/remote.php/dav/uploads/ben/\(status)"
+                try await ben.expect(
+                    201, "MKCOL \(folder)", headers: ["Destination": "/remote.php/dav/files/ben/a"])
+                try await ben.expect(status, "PUT \(folder)/1", body: Self.content)
+            }
+        }
+    }
+
+    @Test func `a bulk upload completes an atomic save`() throws {
+        try APIClient.run { _, ben in
+            let id = try await ben.create("ben/a")
+            try await ben.expect(201, "MOVE /dav/ben/a", headers: ["Destination": "/dav/ben/a~"])
+            try await Self.postBulk("a", as: ben).has(["/a": ["error": false]])
+            try await ben.expect(204, "DELETE /dav/ben/a~")
+            expectEqual(try await ben.id("ben/a"), id)
         }
     }
 

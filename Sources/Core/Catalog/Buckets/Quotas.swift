@@ -6,7 +6,12 @@ struct Quotas {
     let entry: OpenEntry
 
     /// Returns whether the owner's quota allows a bucket or drive to grow by `growthBytes`.
-    func hasQuota(for growthBytes: Int64, in bucket: Bucket) throws(StoreError) -> Bool {
+    ///
+    /// - Parameter item: A file whose size counts as free. All uploads' parts count as used, so
+    ///   several uploads share that credit.
+    func hasQuota(for growthBytes: Int64, in bucket: Bucket, replacing item: ItemNumber? = nil)
+        throws(StoreError) -> Bool
+    {
         guard growthBytes > 0 else { return true }
         guard bucket.isDrive else {
             let usage = try self.entry.view.usage(of: bucket.name, ownedBy: bucket.owner)
@@ -14,7 +19,13 @@ struct Quotas {
         }
         guard let tree = try self.entry.tree(of: bucket.name), let root = try tree.view.item(.root)
         else { return true }
-        return UInt64(growthBytes) <= tree.drive.freeBytes(beside: root) ?? .max
+        var used = root.bytes.adding(Int64(clamping: tree.drive.reservedBytes))
+        if let item, let replaced = try tree.view.item(item), !replaced.isFolder,
+            try tree.view.find(ItemPath(from: item)).isPresent
+        {
+            used = used.adding(-Int64(clamping: replaced.bytes))
+        }
+        return used.adding(growthBytes) <= tree.drive.quotaBytes ?? .max
     }
 
     /// Adds bytes to a bucket's usage, or to a drive's reserved bytes.

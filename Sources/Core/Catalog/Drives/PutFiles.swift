@@ -16,6 +16,8 @@ import Wire
         @Label("_") package let content: ObjectContent
         @Label("to") package let path: ItemPath
         package private(set) var precondition: ItemPrecondition = .none
+        /// Whether the file may complete an editor's save. See `AtomicSave`.
+        package var mayBeAtomicSave = false
 
         private var isWellFormed: Bool { self.content.allows(size: self.file.size) }
     }
@@ -94,7 +96,10 @@ import Wire
             let put = PutFile(
                 file.file, .object(file.content), to: file.path, in: self.drive, by: subject,
                 missingFolders: .created, precondition: file.precondition)
-            switch try put.withTree(in: entry, { try put.apply(to: $0, mayBeAtomicSave: false) }) {
+            let outcome = try put.withTree(in: entry) {
+                try put.apply(to: $0, mayBeAtomicSave: file.mayBeAtomicSave)
+            }
+            switch outcome {
             case .itemChanged(let stored):
                 let item = stored.item
                 outcomes.append(.stored(Stored(stored.maskingName(as: file.path.names.last))))

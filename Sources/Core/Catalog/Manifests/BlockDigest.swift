@@ -10,9 +10,11 @@ import Wire
     package let sizeBytes: UInt32
     @Limit(32...32) package let sha256: [UInt8]
     package let crc32: UInt32
+    /// The bytes of the chunk that follow the block. Only `SpanningBlocks` can have any.
+    package var trailingBytes: UInt32 = 0
 }
 
-/// The digests of blocks that consist of several parts of an upload. No edge has seen such a block
+/// The digests of blocks that aren't aligned with an upload's parts. No edge has seen such a block
 /// arrive, so the one that completes the upload reads it.
 @Wire package struct SpanningBlocks: WireMessage, Equatable {
     /// The maximum number of blocks that completing an upload reads, which is 4 GiB.
@@ -20,8 +22,10 @@ import Wire
 
     @Wire package struct Block: WireMessage, Equatable {
         package let digest: BlockDigest
-        /// The part that ends where the block does.
+        /// The part in which the block ends.
         package let lastPart: PartNumber
+        /// The offset of the block's end in that part.
+        package let end: UInt64
     }
 
     @Limit(Self.maxCount) package var all: [Block] = []

@@ -45,6 +45,6 @@ extension Manifest {
     /// The nodes that held a copy when the chunk was written. The chunk's row lists the current
     /// holders; readers fetch it only if neither these nodes nor the homes have a copy.
     @Limit(CatalogLimits.holdersPerReference) package internal(set) var holders: [NodeID] = []
-    /// The hashes of the block that ends with this chunk, if they were recorded.
+    /// The hashes of the block that ends in this chunk, if they were recorded.
     package var block: BlockDigest?
 }

@@ -59,6 +59,9 @@ import Wire
         /// takes parts of any size, which count against the quota as they arrive. Its `item` and
         /// `folder` are the item whose editors may send them.
         package var isOpenEnded = false
+        /// Whether the client has named each chunk by its hash, and so can't resume an upload with
+        /// another chunk size.
+        package var namesChunks = false
 
         /// Returns whether the precondition rules out replacing `item`, or creating the file if it
         /// is `nil`, at every step. Only an upload that declares its content hash is that strict.
@@ -105,7 +108,8 @@ import Wire
             && self.name == name && self.plan.fingerprint != nil && !self.plan.isOpenEnded
             && self.plan.fingerprint == plan.fingerprint
             && self.plan.sizeBytes == plan.sizeBytes
-            && (self.plan.chunkBytes == plan.chunkBytes || plan.details.contentHash != nil)
+            && (self.plan.chunkBytes == plan.chunkBytes
+                || (plan.details.contentHash != nil && !plan.namesChunks))
     }
 }
 
@@ -141,18 +145,28 @@ extension Uploads {
     }
 
     /// Writes the manifest of a file that consists of an upload's parts, and adds the digests of
-    /// the blocks that span several.
+    /// the blocks that were read.
     func assemble(_ parts: PartTable, _ blocks: SpanningBlocks, of name: UploadName)
         throws(StoreError)
     {
         let manifest = name.id.manifest
         self.entry.put(Tables.manifests[name.bucket, manifest], Manifest.parts(parts))
-        for block in blocks.all {
-            let key = Tables.parts[name.bucket, manifest, block.lastPart.rawValue]
-            guard var part = try self.entry.view.get(key),
-                case .chunks(var chunks) = part.content, let last = chunks.indices.last
+        let byPart = Dictionary(grouping: blocks.all, by: \.lastPart)
+        for (number, ending) in byPart.sorted(by: { $0.key < $1.key }) {
+            let key = Tables.parts[name.bucket, manifest, number.rawValue]
+            guard var part = try self.entry.view.get(key), case .chunks(var chunks) = part.content
             else { continue }
-            chunks[last].block = block.digest
+            var end: UInt64 = 0
+            for index in chunks.indices {
+                let start = end
+                end += UInt64(chunks[index].plainLength)
+                // If a short last block ends in the same chunk as a whole one, it gets no digest.
+                guard let block = ending.first(where: { start < $0.end && $0.end <= end })
+                else { continue }
+                var digest = block.digest
+                digest.trailingBytes = UInt32(end - block.end)
+                chunks[index].block = digest
+            }
             part.content = .chunks(chunks)
             self.entry.put(key, part)
         }

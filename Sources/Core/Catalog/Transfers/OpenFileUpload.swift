@@ -167,9 +167,10 @@ import Wire
             by: self.subject, sharedBytes: sharedBytes)
     }
 
-    /// The placeholder key of the underlying multipart upload. Files in drives have no keys.
+    /// The placeholder key of the underlying multipart upload. It is no valid path, and S3 refuses
+    /// it in drives.
     package static let key: ObjectKey = {
-        guard let key = ObjectKey("file") else {
+        guard let key = ObjectKey("/file") else {
             brokenInvariant("the placeholder is a valid object key")
         }
         return key

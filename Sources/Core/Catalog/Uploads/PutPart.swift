@@ -28,7 +28,7 @@ import Wire
         @Tag(43) case uploadChanged(revision: UInt64)
         /// See `PutObject.Outcome.chunkMarkedForDeletion`.
         @Tag(128) case chunkMarkedForDeletion(ChunkName)
-        /// The upload is itself implicit, so it can't contain another.
+        /// The upload is itself implicit, so it can't contain another, or plans another size.
         @Tag(1) case malformed
     }
 
@@ -38,10 +38,17 @@ import Wire
         let bucket = self.upload.bucket
         guard let open = try entry.anyBucket(bucket) else { return .noSuchBucket }
         guard var progress = try entry.view.progress(of: self.upload) else { return .noSuchUpload }
+        let file = try entry.view.fileUpload(self.upload)
+        if let plan = file?.plan, !plan.isOpenEnded, plan.size(of: self.number) != self.size {
+            return .malformed
+        }
         let held = progress.heldBytes
-        let willHold = try self.heldBytes(after: held, entry.view)
+        let willHold = try self.heldBytes(after: held, of: file, entry.view)
         let growth = Int64(clamping: willHold) - Int64(clamping: held)
-        guard try entry.quotas.hasQuota(for: growth, in: open) else { return .quotaExceeded }
+        let replaced = file?.plan.isOpenEnded == true ? file?.item : nil
+        guard try entry.quotas.hasQuota(for: growth, in: open, replacing: replaced) else {
+            return .quotaExceeded
+        }
         let content: PartContent
         switch self.source {
         case .content(let new):
@@ -75,16 +82,16 @@ import Wire
     }
 
     /// Returns the bytes that the upload will count against the quota with this part.
-    private func heldBytes(after held: UInt64, _ view: CatalogView) throws(StoreError) -> UInt64 {
+    private func heldBytes(after held: UInt64, of file: FileUpload?, _ view: CatalogView)
+        throws(StoreError) -> UInt64
+    {
         // An implicit upload is completed by its own request, and its quota is checked then.
         guard try view.upload(self.upload)?.isImplicit == false else { return held }
         let key = Tables.parts[self.upload.bucket, self.upload.id.manifest, self.number.rawValue]
         let replaced = try view.get(key)
         let sum = held.adding(-Int64(clamping: replaced?.size ?? 0))
             .adding(Int64(clamping: self.size))
-        guard let file = try view.fileUpload(self.upload), !file.plan.isOpenEnded else {
-            return sum
-        }
+        guard let file, !file.plan.isOpenEnded else { return sum }
         return min(max(sum, held), file.plan.sizeBytes)
     }
 

@@ -14,6 +14,8 @@ package struct FileBatch: Sendable {
         /// Checksums of `bytes` to record in addition to the usual ones.
         package var checksums: [ObjectChecksum] = []
         package var precondition = ItemPrecondition.none
+        /// See `PutFiles.File.mayBeAtomicSave`.
+        package var mayBeAtomicSave = false
 
         package init(_ bytes: [UInt8], to path: ItemPath) {
             self.path = path
@@ -216,7 +218,8 @@ extension DriveAccess {
             // A body this small becomes a multipart upload only after a long wait for memory.
             guard case .row(let row) = body.content else { throw AccessError.overloaded }
             return PutFiles.File(
-                new, row.content(in: bucket), to: file.path, precondition: file.precondition)
+                new, row.content(in: bucket), to: file.path, precondition: file.precondition,
+                mayBeAtomicSave: file.mayBeAtomicSave)
         }
         return try results.map { result in try result.get() }
     }

@@ -41,14 +41,16 @@ package struct FileUploads: Sendable {
 
     /// Returns one of the user's uploads that is in progress or was completed within the last day.
     ///
+    /// - Parameter label: The label of an open-ended upload, or `nil` for a planned one.
     /// - Throws: `DriveRefusal.noSuchUpload` if there is none, or `.forbidden` if the user
     ///   may no longer write there.
     package func upload(
-        _ name: UploadName, of subject: Subject, deadline: Instant
+        _ name: UploadName, label: String? = nil, of subject: Subject, deadline: Instant
     ) async throws -> FileUpload {
         do {
             let upload = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
-            guard upload.user == subject.user else { throw DriveRefusal.noSuchUpload }
+            let isMatch = label.map { upload.plan.has(label: $0) } ?? !upload.plan.isOpenEnded
+            guard upload.user == subject.user, isMatch else { throw DriveRefusal.noSuchUpload }
             let owner = try await self.owner(of: name.bucket, deadline: deadline)
             guard owner != subject.user.owner || subject.scope != nil else { return upload }
             // The permission may have been revoked since, or the session may be scoped to other
@@ -75,7 +77,7 @@ package struct FileUploads: Sendable {
 
     /// Stores a chunk. The last missing chunk completes the upload.
     ///
-    /// - Parameter upload: What `upload(_:of:deadline:)` has just returned for this subject.
+    /// - Parameter upload: What `upload(_:label:of:deadline:)` just returned for this subject.
     /// - Returns: The chunk's ETag, and the file if it is complete. `nil` if the upload was already
     ///   completed with different content for this chunk.
     package func store(
@@ -121,10 +123,12 @@ package struct FileUploads: Sendable {
     }
 
     /// Stops the request if the subject loses the permission to continue an upload.
-    private func requirePermission(for name: UploadName, of subject: Subject) {
+    private func requirePermission(for name: UploadName, label: String? = nil, of subject: Subject)
+    {
         guard name.bucket != subject.user.drive else { return }
         self.drives.require(.writePermission, of: subject) { drives, subject, deadline in
-            _ = try await FileUploads(drives).upload(name, of: subject, deadline: deadline)
+            _ = try await FileUploads(drives).upload(
+                name, label: label, of: subject, deadline: deadline)
             return true
         }
     }
@@ -229,10 +233,11 @@ package struct FileUploads: Sendable {
         _ part: PartNumber, of name: UploadName, label: String, _ source: any BodySource,
         stated: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
     ) async throws -> ObjectETag {
-        let upload = try await self.upload(name, of: subject, deadline: deadline)
-        guard upload.plan.has(label: label) else { throw DriveRefusal.noSuchUpload }
-        self.requirePermission(for: name, of: subject)
-        let free = try await self.drives.freeBytes(in: name.bucket, deadline: deadline)
+        let upload = try await self.upload(name, label: label, of: subject, deadline: deadline)
+        self.requirePermission(for: name, label: label, of: subject)
+        let target = DriveAccess.Upload(
+            to: ItemPath(from: upload.item), in: name.bucket, by: subject)
+        let free = try await self.drives.quotaBytes(for: target, deadline: deadline)
         return try await self.drives.objects.putPart(
             part, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, stated: stated,
             freeBytes: free, on: loop, deadline: deadline
@@ -247,6 +252,10 @@ package struct FileUploads: Sendable {
         on loop: any EventLoop
     ) async throws -> LocatedItem {
         let (table, drive) = (try parts.table(), parts.name.bucket)
+        // Hashing may read gigabytes. The parts count against the quota already.
+        var unsized = target
+        unsized.stated.sizeBytes = nil
+        try await self.drives.preflight(for: unsized, deadline: self.drives.objects.callDeadline)
         let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
         var details = target.details
         details.contentHash = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)

@@ -324,7 +324,7 @@ enum UploadOperations {
         let targets = missing.map { number in
             DriveURLs.Target(
                 "/v1/uploads/\(self.id(name))/chunks/\(number)",
-                bodySHA256: hashes?[Int(number.rawValue) - 1])
+                bodySHA256: hashes?.dropFirst(Int(number.rawValue) - 1).first)
         }
         let signed = try await request.sign(targets, self.urlTerms(request))
         let urls = Dictionary(uniqueKeysWithValues: zip(missing, signed))

@@ -34,6 +34,7 @@ struct UploadRequest {
             ?? self.blockHashes.map { SHA256.hash($0.flatMap { $0 }) }
         plan.fingerprint =
             plan.details.contentHash ?? self.chunkHashes.map { SHA256.hash($0.flatMap { $0 }) }
+        plan.namesChunks = self.chunkHashes != nil
         self.plan = plan
         self.base = try Self.base(in: document, drive: self.target.drive)
         self.life = try document.text("life")

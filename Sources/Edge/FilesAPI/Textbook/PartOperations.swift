@@ -75,9 +75,8 @@ enum PartOperations {
         let wanted = try self.parts(document)
         let (uploads, name) = (FileUploads(request.drives), UploadName(bucket: user.drive, id: id))
         if var parts = try await uploads.parts(of: name, deadline: request.deadline) {
-            let upload = try await uploads.upload(
-                name, of: request.subject, deadline: request.deadline)
-            guard upload.plan.has(label: file.name) else { throw DriveRefusal.noSuchUpload }
+            _ = try await uploads.upload(
+                name, label: file.name, of: request.subject, deadline: request.deadline)
             try self.check(wanted, against: parts.kept)
             parts.keep(only: wanted.map(\.number))
             var target = DriveAccess.Upload(to: file.path, in: user.drive, by: try request.subject)

@@ -88,6 +88,7 @@ enum TextbookOperations {
             throw Refusal.invalid("size", "size must be the sum of the sizes of all chunks")
         }
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: max(first.size, 1))
+        plan.namesChunks = true
         plan.fingerprint = SHA256.hash(stated.flatMap(\.hash))
         // If the chunks are blocks, this is the hash by which the drive finds content that it has.
         if first.size == CatalogLimits.blockBytes { plan.details.contentHash = plan.fingerprint }
@@ -96,10 +97,10 @@ enum TextbookOperations {
             type: try document.mediaType("mimeType"), request)
         let hashes = stated.map(\.hash)
         let chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
-        let described = chunks.map { chunk in
+        let described = zip(chunks, hashes).map { chunk, hash in
             JSONValue.object([
                 Member("index", .integer(chunk.number - 1)),
-                Member("id", .text(Hex.encode(hashes[chunk.number - 1]))),
+                Member("id", .text(Hex.encode(hash))),
                 Member("status", .text(chunk.url == nil ? "uploaded" : "not-uploaded")),
                 Member("url", chunk.url.map { .text($0) } ?? .null),
             ])
@@ -155,7 +156,9 @@ enum TextbookOperations {
     ) async throws -> Set<[UInt8]> {
         let uploads = FileUploads(request.drives)
         let known = try await request.drive(file.drive).uploads()
-        let unfinished = known.last { $0.item == file.path.start && $0.finished == nil }
+        let unfinished = known.last {
+            $0.item == file.path.start && $0.finished == nil && !$0.plan.isOpenEnded
+        }
         if let unfinished,
             let hashes = try await uploads.hashes(
                 of: UploadName(bucket: file.drive, id: unfinished.id), deadline: request.deadline)
@@ -170,7 +173,7 @@ enum TextbookOperations {
         if let object = found.object {
             let reader = try await request.drives.objects.read(
                 object, in: file.drive, on: request.exchange.loop, deadline: request.deadline)
-            try await FileBlocks(reader).forEachRecorded { hashes.insert($0.digest.sha256) }
+            hashes.formUnion(try await FileBlocks(reader).recordedHashes())
         }
         return hashes
     }

@@ -116,6 +116,7 @@ struct BulkUpload {
             throw DAVProblem(Refusal.encodedContent)
         }
         var content = FileBatch.File(part.bytes, to: item)
+        content.mayBeAtomicSave = true
         let existing: LocatedItem
         if let etag = part.headers["if-match"] {
             let target = try await self.request.target(place, withFolder: false)

@@ -14,7 +14,8 @@ import WebDAV
 /// folder is an open-ended `FileUpload`, and each chunk is a part.
 ///
 /// Chunks count against the quota of the drive that has the upload. That is the drive of the
-/// destination if `MKCOL` names one, and otherwise the user's.
+/// destination if `MKCOL` names one, and otherwise the user's. A file at that destination counts
+/// as free space.
 struct ChunkedUploads {
     /// The virtual file that represents the concatenated chunks.
     private static let wholeFile = ".file"
@@ -108,9 +109,10 @@ struct ChunkedUploads {
         let unit = ChunkPlan(for: self.statedSize ?? self.assumedSize).unit
         var item = DriveItem(.root, in: self.request.user.drive)
         // `Destination` is only a hint here. `MOVE` reports what is wrong with it.
-        if let path = try? await CopyMoveMethods.destination(self.request), path.mount != nil,
+        if let path = try? await CopyMoveMethods.destination(self.request),
             let target = try? await self.request.target(path),
-            let place = target.place ?? target.folder, place.role >= .editor
+            let place = target.place ?? target.folder, place.role >= .editor,
+            path.mount != nil || !place.item.isFolder
         {
             item = DriveItem(place.item.number, in: target.drive)
         }

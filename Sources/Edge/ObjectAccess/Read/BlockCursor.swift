@@ -15,7 +15,7 @@ struct BlockCursor: Sendable {
 
         var chunk: ChunkReference { self.run.chunks[self.index] }
 
-        private var chunkStart: UInt64 {
+        var chunkStart: UInt64 {
             self.range.lowerBound - UInt64(self.key.block * BlockCache.blockBytes)
         }
 

@@ -6,9 +6,8 @@ import Primitives
 
 /// The 4 MiB blocks of a file, and their hashes.
 ///
-/// A write may record a `BlockDigest` with the chunk that ends each block, so hashes
-/// come from the manifest. Blocks without one are read: those that begin or end inside an
-/// unaligned part, and those of inline files.
+/// A write may record a `BlockDigest` with the chunk in which each block ends, so hashes come from
+/// the manifest. Blocks without one are read, such as those of inline files.
 ///
 /// Methods throw an `AccessError` if the manifest or the content can't be read.
 package final class FileBlocks {
@@ -19,7 +18,7 @@ package final class FileBlocks {
 
     private let reader: ObjectReader
     private var cursor: BlockCursor?
-    /// The digests of the blocks that had to be read, and that end with a part.
+    /// The digests of the blocks that had to be read.
     package private(set) var spanning = SpanningBlocks()
 
     /// A block whose hashes were recorded.
@@ -44,21 +43,20 @@ package final class FileBlocks {
 
     // MARK: Recorded hashes
 
-    /// Returns a block, or `nil` if it has no digest or more chunks than fit into a row. Ask in
-    /// ascending order, since the manifest is read in pages.
+    /// Returns a block, or `nil` unless it has a digest and consists of whole chunks that fit into
+    /// a row. Ask in ascending order, since the manifest is read in pages.
     package func recorded(_ index: Int) async throws -> Block? {
         let range = self.range(ofBlock: index)
         var chunks: [ChunkReference] = []
         var position = range.lowerBound
         while position < range.upperBound {
             guard chunks.count < CatalogLimits.chunksPerRow,
-                let chunk = try await self.chunk(startingAt: position)
+                let found = try await self.location(at: position), found.chunkStart == position
             else { return nil }
-            chunks.append(chunk)
-            position += UInt64(chunk.plainLength)
+            chunks.append(found.chunk)
+            position += UInt64(found.chunk.plainLength)
         }
-        guard position == range.upperBound, let digest = chunks.last?.block,
-            Int(digest.sizeBytes) == range.count
+        guard position == range.upperBound, let digest = try await self.digest(of: index)
         else { return nil }
         return Block(digest: digest, chunks: chunks)
     }
@@ -70,17 +68,29 @@ package final class FileBlocks {
         }
     }
 
-    private func chunk(startingAt position: UInt64) async throws -> ChunkReference? {
+    /// Returns the recorded SHA-256s among the first `maxBlocks` blocks.
+    package func recordedHashes() async throws -> [[UInt8]] {
+        try await self.page(of: 0..<min(self.count, Self.maxBlocks), maxReads: .max)
+            .compactMap { $0 }
+    }
+
+    private func digest(of index: Int) async throws -> BlockDigest? {
+        let range = self.range(ofBlock: index)
+        guard let found = try await self.location(at: range.upperBound - 1),
+            let digest = found.chunk.block, Int(digest.sizeBytes) == range.count
+        else { return nil }
+        let chunkEnd = found.chunkStart + UInt64(found.chunk.plainLength)
+        return chunkEnd == range.upperBound + UInt64(digest.trailingBytes) ? digest : nil
+    }
+
+    private func location(at position: UInt64) async throws -> BlockCursor.Location? {
         var location = self.cursor?.location(at: position)
         if location == nil, case .chunks(let source) = self.reader.content {
             let deadline = self.reader.blocks.deadline
             self.cursor = BlockCursor(try await source.run(at: position, deadline: deadline))
             location = self.cursor?.location(at: position)
         }
-        guard let location, location.key.block == 0, location.range.lowerBound == position else {
-            return nil
-        }
-        return location.chunk
+        return location
     }
 
     // MARK: All hashes
@@ -107,7 +117,7 @@ package final class FileBlocks {
         var page: [[UInt8]?] = []
         var readsLeft = maxReads
         for index in indices {
-            let hash = try await self.recorded(index)?.digest.sha256
+            let hash = try await self.digest(of: index)?.sha256
             if hash == nil { readsLeft -= 1 }
             if readsLeft < 0 { break }
             page.append(hash)
@@ -126,10 +136,11 @@ package final class FileBlocks {
             let part = self.reader.parts?.part(at: range.upperBound - 1)
             try await self.hashPieces(of: range, pieceBytes: range.count, crc: .crc32) { piece in
                 hashes += piece.sha256
-                guard let part, part.range.upperBound == range.upperBound else { return }
+                guard let part else { return }
                 let digest = BlockDigest(
                     sizeBytes: UInt32(range.count), sha256: piece.sha256, crc32: piece.crc)
-                self.spanning.all.append(.init(digest: digest, lastPart: part.number))
+                let end = range.upperBound - part.range.lowerBound
+                self.spanning.all.append(.init(digest: digest, lastPart: part.number, end: end))
             }
         }
         return hashes

@@ -27,9 +27,19 @@ enum MultipartOperations {
             UploadDocuments.opened(upload, of: object.key, in: object.bucket), headers)
     }
 
+    /// Returns `uploadId`, unless it could name a `FileUpload`, which only its user may reach.
+    private static func id(of object: ObjectName, _ request: S3Request) async throws -> UploadID {
+        if object.key == OpenFileUpload.key {
+            let bucket = try await request.access.buckets.cachedBucket(
+                object.bucket, deadline: request.deadline)
+            if bucket.isDrive { throw S3Refusal(.noSuchUpload) }
+        }
+        return try request.query.uploadID()
+    }
+
     /// Serves UploadPart and UploadPartCopy.
     static func putPart(_ object: ObjectName, _ request: S3Request) async throws {
-        let upload = try request.query.uploadID()
+        let upload = try await self.id(of: object, request)
         let number = try request.query.partNumber()
         try PutRequest.refuseConditions(request.headers)
         if request.headers.contains("x-amz-copy-source") {
@@ -50,7 +60,7 @@ enum MultipartOperations {
     }
 
     static func listParts(_ object: ObjectName, _ request: S3Request) async throws {
-        let upload = UploadName(bucket: object.bucket, id: try request.query.uploadID())
+        let upload = UploadName(bucket: object.bucket, id: try await self.id(of: object, request))
         let limit = try request.query.pageLimit("max-parts")
         let marker = try PageParameter.partNumber(
             request.query.text("part-number-marker"), of: "part-number-marker")
@@ -69,7 +79,7 @@ enum MultipartOperations {
     }
 
     static func complete(_ object: ObjectName, _ request: S3Request) async throws {
-        let upload = try request.query.uploadID()
+        let upload = try await self.id(of: object, request)
         let precondition = try ObjectPrecondition(request.headers)
         let stated = try DeclaredCompletion(request.headers)
         // The checksum headers describe the object, not this request's body.
@@ -96,7 +106,7 @@ enum MultipartOperations {
     }
 
     static func abort(_ object: ObjectName, _ request: S3Request) async throws {
-        let upload = try request.query.uploadID()
+        let upload = try await self.id(of: object, request)
         if let text = request.headers.combined("x-amz-if-match-initiated-time"), !text.isEmpty {
             try await self.checkOpened(upload, of: object, at: text[...], request)
         }
