@@ -150,7 +150,7 @@ import Testing
     }
 
     @Test func `every method stores a file with its hash, and logs it`() throws {
-        try APIClient.run { _, ben in
+        try APIClient.run(hasAllSlots: true) { _, ben in
             try await Self.expectStored(by: Method.allCases, in: "ben", as: ben)
             let log = try await ben.auditLog("ben")
             expectEqual(Method.allCases.filter { !log.contains("created ben \($0)") }, [])
@@ -158,7 +158,7 @@ import Testing
     }
 
     @Test func `every method gets 507 from a full drive`() throws {
-        try APIClient.run { ada, ben in
+        try APIClient.run(hasAllSlots: true) { ada, ben in
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
             for method in Method.allCases {
                 let response = try await Self.upload(by: method, to: "ben", as: ben)
@@ -175,7 +175,7 @@ import Testing
     }
 
     @Test func `an editor's own quota doesn't limit uploads to another drive`() throws {
-        try APIClient.run { ada, ben in
+        try APIClient.run(hasAllSlots: true) { ada, ben in
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
             try await ada.createTeam((ben, "editor"))
             try await ben.wait(.seconds(2))

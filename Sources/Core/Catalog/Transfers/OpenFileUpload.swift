@@ -95,12 +95,15 @@ import Wire
     private func openWithoutDestination(in tree: DriveTree) throws -> FileUpload {
         let (entry, found) = (tree.entry, try tree.view.find(self.path))
         try tree.view.require(.editor, of: self.subject, on: found.items)
-        guard let item = found.item else { throw DriveRefusal.noSuchItem }
+        // The file has no name yet, so it gets the placeholder.
+        guard let item = found.item, let name = ItemName("file") else {
+            throw DriveRefusal.noSuchItem
+        }
         let all = try entry.view.fileUploads(in: self.drive) { _ in true }
         guard all.count < CatalogLimits.fileUploadsPerDrive else { throw DriveRefusal.limitReached }
         let upload = FileUpload(
             id: UploadID(entry.version), user: self.subject.user, item: item.number,
-            isNewItem: false, folder: item.number, name: item.name, plan: self.plan,
+            isNewItem: false, folder: item.number, name: name, plan: self.plan,
             opened: entry.now)
         return try self.add(upload, reservedBytes: 0, to: tree)
     }
