@@ -25,7 +25,7 @@ struct ExpansionError: Error, CustomStringConvertible {
     init(_ description: String) { self.description = description }
 }
 
-/// `@Limit`, `@Tag` and `@Label` generate nothing. `DerivingMacro` reads them.
+/// `@Limit`, `@Tag`, `@Label` and `@Convertible` generate nothing. `DerivingMacro` reads them.
 struct MarkerMacro: PeerMacro {
     static func expansion(
         of node: AttributeSyntax, providingPeersOf declaration: some DeclSyntaxProtocol,
@@ -65,13 +65,19 @@ struct DerivingMacro: MemberMacro {
     private static func initializer(of fields: [StoredField]) -> String {
         let parameters = fields.map { field in
             let escaping = field.isFunction ? "@escaping " : ""
-            return "\(field.label ?? "") \(field.name): \(escaping)\(field.type.trimmed)"
+            let type =
+                field.isConvertible
+                ? "some \(field.type.trimmed)Convertible" : "\(field.type.trimmed)"
+            return "\(field.label ?? "") \(field.name): \(escaping)\(type)"
                 + (field.defaultValue.map { " = \($0)" } ?? "")
+        }
+        let assignments = fields.map {
+            "self.\($0.name) = \($0.name)" + ($0.isConvertible ? ".\($0.name)\n" : "\n")
         }
         return """
             \(fields.allSatisfy(\.isExported) ? "package" : "internal") \
             init(\(parameters.joined(separator: ", "))) {
-            \(fields.map { "self.\($0.name) = \($0.name)\n" }.joined())}
+            \(assignments.joined())}
             """
     }
 }

@@ -12,6 +12,8 @@ struct StoredField {
     private(set) var limits: [String] = []
     /// Whether other modules can read it.
     private(set) var isExported = false
+    /// Whether it is marked `@Convertible`.
+    private(set) var isConvertible = false
 
     init(_ parameter: EnumCaseParameterSyntax, at index: Int) {
         self.name = "value\(index)"
@@ -45,6 +47,9 @@ struct StoredField {
             ?? (isVariable && type.is(OptionalTypeSyntax.self) ? "nil" : nil)
         self.label = variable.attributes.arguments(of: "Label").first?.filter { $0 != "\"" }
         self.limits = variable.attributes.arguments(of: "Limit")
+        self.isConvertible = variable.attributes.contains {
+            $0.trimmedDescription == "@Convertible"
+        }
         self.isExported = modifiers.contains("package") || modifiers.contains("public")
     }
 

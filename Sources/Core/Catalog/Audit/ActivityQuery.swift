@@ -7,8 +7,8 @@ import Wire
 @Wire package struct ActivityQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 127, mayAnswerFromMemory: false)
 
-    package let item: DriveItem
-    package let subject: Subject
+    @Label("of") package let item: DriveItem
+    @Label("for") @Convertible package let subject: Subject
 
     private static let maxEntries = 50
     /// The log has no index by item, so older changes in a busy drive are omitted.
@@ -16,11 +16,6 @@ import Wire
     private static let actions: [AuditAction] = [
         .created, .changed, .renamed, .moved, .deleted, .restored,
     ]
-
-    package init(of item: DriveItem, for subject: some SubjectConvertible) {
-        self.item = item
-        self.subject = subject.subject
-    }
 
     package var drive: BucketName { self.item.drive }
 

@@ -6,24 +6,14 @@ import Wire
 @Wire package struct AuditQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 80, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
+    @Label("of") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// The previous page's `next`, or `nil` for the first page.
-    package let after: KeySuffix?
-    @Limit(CatalogLimits.listPage) package let limit: Int
+    package private(set) var after: KeySuffix?
+    @Limit(CatalogLimits.listPage) package private(set) var limit: Int = CatalogLimits.listPage
 
     /// The size of every cursor.
     package static let cursorBytes = 18
-
-    package init(
-        of drive: BucketName, for subject: some SubjectConvertible, after: KeySuffix? = nil,
-        limit: Int = CatalogLimits.listPage
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.after = after
-        self.limit = limit
-    }
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> AuditPage {
         _ = try drive.require(ItemPath(), for: self.subject, as: .manager)

@@ -6,26 +6,14 @@ import Wire
 @Wire package struct ChildrenQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 65, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let folder: ItemPath
+    @Label("of") package let folder: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
-    @Limit(CatalogLimits.itemKeyBytes.upperBound) package let after: [UInt8]?
-    @Limit(CatalogLimits.itemPage) package let limit: Int
+    @Limit(CatalogLimits.itemKeyBytes.upperBound) package private(set) var after: [UInt8]?
+    @Limit(CatalogLimits.itemPage) package private(set) var limit: Int = CatalogLimits.itemPage
     /// Whether to find out which children are shared. Only managers learn that.
     package var withSharing = false
-
-    package init(
-        of folder: ItemPath, in drive: BucketName, for subject: some SubjectConvertible,
-        after: [UInt8]? = nil,
-        limit: Int = CatalogLimits.itemPage
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.folder = folder
-        self.after = after
-        self.limit = limit
-    }
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> FolderPage {
         let target = try drive.require(self.folder, for: self.subject, trash: .visible)

@@ -16,21 +16,11 @@ import Wire
         package private(set) var version: VersionID?
     }
 
-    package let drive: BucketName
-    package let subject: Subject
-    @Limit(Self.maxFiles) package let files: [File]
+    @Label("_") @Limit(Self.maxFiles) package let files: [File]
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// Whether to include the manifests. Without them, the query only checks permissions.
-    package let withManifests: Bool
-
-    package init(
-        _ files: [File], in drive: BucketName, for subject: some SubjectConvertible,
-        withManifests: Bool = true
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.files = files
-        self.withManifests = withManifests
-    }
+    package private(set) var withManifests = true
 
     /// A page ends with the file that brings its manifests to this size.
     private static let pageBytes = 512 << 10

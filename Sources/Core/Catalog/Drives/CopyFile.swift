@@ -7,35 +7,20 @@ import Wire
     package static let rules = CommandRules(
         tag: 67, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let source: ItemPath
+    @Label("_") package let source: ItemPath
     /// The version of the source to copy, or `nil` for the current one.
-    package let version: VersionID?
+    package private(set) var version: VersionID?
     /// The destination. An existing file gets the content as a new version.
-    package let target: ItemPath
-    package let missingFolders: MissingFolders
+    @Label("to") package let target: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
+    package private(set) var missingFolders: MissingFolders = .refused
     /// The attributes of the copy, or `nil` to keep the source's.
-    package let attributes: ObjectAttributes?
+    package private(set) var attributes: ObjectAttributes?
     /// A condition on the target.
-    package let precondition: ItemPrecondition
+    package private(set) var precondition: ItemPrecondition = .none
     /// The details of the copy, or `nil` to keep the source's. The content hash is always kept.
     package var details: FileDetails?
-
-    package init(
-        _ source: ItemPath, version: VersionID? = nil, to target: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible, missingFolders: MissingFolders = .refused,
-        attributes: ObjectAttributes? = nil, precondition: ItemPrecondition = .none
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.source = source
-        self.version = version
-        self.target = target
-        self.missingFolders = missingFolders
-        self.attributes = attributes
-        self.precondition = precondition
-    }
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry

@@ -7,21 +7,11 @@ import Wire
     package static let rules = CommandRules(
         tag: 65, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
+    @Label("_") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
     /// Whether to create missing parents and accept an existing folder, like `mkdir -p`.
-    package let createsParents: Bool
-
-    package init(
-        _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
-        createsParents: Bool = false
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.createsParents = createsParents
-    }
+    package private(set) var createsParents = false
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)

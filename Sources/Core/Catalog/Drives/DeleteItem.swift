@@ -6,27 +6,14 @@ import Wire
 @Wire package struct DeleteItem: ItemCommand {
     package static let rules = CommandRules(tag: 68, scope: .dataGroups, proposer: .edge)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
+    @Label("_") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
     /// Whether to also delete implicit folders (`FolderSums.isImplicit`) that become empty.
-    package let prunesImplicitParents: Bool
+    package private(set) var prunesImplicitParents = false
     /// The kind of item that the client expects. Any other kind is refused as `changed`.
-    package let expected: ExpectedItem
-    package let precondition: ItemPrecondition
-
-    package init(
-        _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
-        prunesImplicitParents: Bool = false,
-        expected: ExpectedItem = .anything, precondition: ItemPrecondition = .none
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.prunesImplicitParents = prunesImplicitParents
-        self.expected = expected
-        self.precondition = precondition
-    }
+    package private(set) var expected: ExpectedItem = .anything
+    package private(set) var precondition: ItemPrecondition = .none
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)

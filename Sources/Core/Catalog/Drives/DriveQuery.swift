@@ -6,13 +6,8 @@ import Wire
 @Wire package struct DriveQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 69, mayAnswerFromMemory: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-
-    package init(_ drive: BucketName, for subject: some SubjectConvertible) {
-        self.drive = drive
-        self.subject = subject.subject
-    }
+    @Label("_") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> DriveUsage {
         guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }

@@ -10,13 +10,8 @@ import Wire
     package static let rules = CommandRules(
         tag: 77, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-
-    package init(of drive: BucketName, by subject: some SubjectConvertible) {
-        self.drive = drive
-        self.subject = subject.subject
-    }
+    @Label("of") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
 
     package enum Outcome: UInt8, CommandOutcome {
         case trashEmptied = 90

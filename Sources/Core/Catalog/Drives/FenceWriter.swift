@@ -16,21 +16,11 @@ import Wire
 @Wire package struct FenceWriter: DriveCommand {
     package static let rules = CommandRules(tag: 190, scope: .dataGroups, proposer: .edge)
 
-    package let writer: UInt64
-    package let drive: BucketName
-    package let subject: Subject
+    @Label("_") package let writer: UInt64
     /// Any item that the subject may view.
-    package let path: ItemPath
-
-    package init(
-        _ writer: UInt64, at path: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible
-    ) {
-        self.writer = writer
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-    }
+    @Label("at") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
 
     @Wire package enum Outcome: CommandOutcome {
         /// Carries the epoch for the client's next requests.

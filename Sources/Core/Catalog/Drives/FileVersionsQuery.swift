@@ -6,24 +6,13 @@ import Wire
 @Wire package struct FileVersionsQuery: SubjectQuery, PagedQuery {
     package static let rules = QueryRules(tag: 67, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
-    @Limit(CatalogLimits.listPage) package let limit: Int
+    @Label("of") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
+    @Limit(CatalogLimits.listPage) package private(set) var limit: Int = CatalogLimits.listPage
     /// Whether to fill in each version's `readers`, for a move to another drive.
-    package let includesReaders: Bool
+    package private(set) var includesReaders = false
     package var after: KeySuffix?
-
-    package init(
-        of path: ItemPath, in drive: BucketName, for subject: some SubjectConvertible,
-        limit: Int = CatalogLimits.listPage, includesReaders: Bool = false
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.limit = limit
-        self.includesReaders = includesReaders
-    }
 
     package func answer(
         in drive: DriveView, from view: CatalogView

@@ -7,21 +7,11 @@ import Wire
 @Wire package struct FilesQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 78, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let folder: ItemNumber
+    @Label("in") package let folder: ItemNumber
+    @Label("of") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
-    @Limit(CatalogLimits.itemKeyBytes.upperBound) package let after: [UInt8]?
-
-    package init(
-        in folder: ItemNumber, of drive: BucketName, for subject: some SubjectConvertible,
-        after: [UInt8]? = nil
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.folder = folder
-        self.after = after
-    }
+    @Limit(CatalogLimits.itemKeyBytes.upperBound) package private(set) var after: [UInt8]?
 
     /// Smaller than other pages, since an edge holds one for as long as a download takes.
     private static let pageBytes = 512 << 10

@@ -14,35 +14,19 @@ import Wire
 @Wire package struct ItemChangesQuery: Query {
     package static let rules = QueryRules(tag: 68, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let folder: ItemPath
+    @Label("below") package let folder: ItemPath
     package let since: VersionID
     /// Up to `maxSeen` changes that the client relies on. Unless all are from the drive's history,
     /// the result is `.noSuchBucket`.
-    @Limit(Self.maxSeen) package let seen: [VersionID]
-    package static let maxSeen = 66
+    @Limit(Self.maxSeen) package private(set) var seen: [VersionID] = []
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// The previous page's `next`, or empty for the first page.
-    @Limit(CatalogLimits.itemDepth) package let start: [ChangePosition]
-    @Limit(CatalogLimits.listPage) package let limit: Int
+    @Limit(CatalogLimits.itemDepth) package private(set) var start: [ChangePosition] = []
+    @Limit(CatalogLimits.listPage) package private(set) var limit: Int = CatalogLimits.listPage
     /// Whether to also report folders that have only a changed descendant.
-    package let includesAncestors: Bool
-
-    package init(
-        below folder: ItemPath, since: VersionID, seen: [VersionID] = [],
-        in drive: BucketName,
-        for subject: some SubjectConvertible, start: [ChangePosition] = [],
-        limit: Int = CatalogLimits.listPage, includesAncestors: Bool = false
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.folder = folder
-        self.since = since
-        self.seen = seen
-        self.start = start
-        self.limit = limit
-        self.includesAncestors = includesAncestors
-    }
+    package private(set) var includesAncestors = false
+    package static let maxSeen = 66
 
     package var slot: Slot? { self.drive.slot }
 

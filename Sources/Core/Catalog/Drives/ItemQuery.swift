@@ -7,24 +7,12 @@ import Wire
 @Wire package struct ItemQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 64, mayAnswerFromMemory: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
+    @Label("_") package let path: ItemPath
     /// The version of the file, or `nil` for the current one.
-    package let version: VersionID?
-    package let withManifest: Bool
-
-    package init(
-        _ path: ItemPath, version: VersionID? = nil, in drive: BucketName,
-        for subject: some SubjectConvertible,
-        withManifest: Bool = false
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.version = version
-        self.withManifest = withManifest
-    }
+    package private(set) var version: VersionID?
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
+    package private(set) var withManifest = false
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> FoundItem {
         let target = try drive.require(self.path, for: self.subject, trash: .visible)

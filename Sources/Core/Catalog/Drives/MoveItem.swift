@@ -8,33 +8,19 @@ import Wire
     package static let rules = CommandRules(
         tag: 66, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let source: ItemPath
+    @Label("_") package let source: ItemPath
     /// The destination. A path that starts at `ItemNumber.none` is relative to the item's current
     /// folder.
-    package let target: ItemPath
-    package let createsParents: Bool
+    @Label("to") package let target: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
+    package private(set) var createsParents = false
     /// Whether an existing file at the target gets the source's content as a new version. See
     /// `AtomicSave`.
-    package let replaces: Bool
+    package private(set) var replaces = false
     /// A condition on the source. With `.absent` it must be in the trash, as for a restore. With
     /// any other condition it must not.
-    package let precondition: ItemPrecondition
-
-    package init(
-        _ source: ItemPath, to target: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible,
-        createsParents: Bool = false, replaces: Bool = false, precondition: ItemPrecondition = .none
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.source = source
-        self.target = target
-        self.createsParents = createsParents
-        self.replaces = replaces
-        self.precondition = precondition
-    }
+    package private(set) var precondition: ItemPrecondition = .none
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let source = try tree.view.find(self.source)

@@ -7,13 +7,8 @@ import Wire
 @Wire package struct PathsQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 70, mayAnswerFromMemory: false)
 
-    package let list: ListObjects
-    package let subject: Subject
-
-    package init(_ list: ListObjects, for subject: some SubjectConvertible) {
-        self.list = list
-        self.subject = subject.subject
-    }
+    @Label("_") package let list: ListObjects
+    @Label("for") @Convertible package let subject: Subject
 
     package var drive: BucketName { self.list.bucket }
 

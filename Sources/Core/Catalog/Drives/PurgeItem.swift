@@ -6,15 +6,9 @@ import Wire
 @Wire package struct PurgeItem: ItemCommand {
     package static let rules = CommandRules(tag: 69, scope: .dataGroups, proposer: .edge)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let item: ItemNumber
-
-    package init(_ item: ItemNumber, in drive: BucketName, by subject: some SubjectConvertible) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.item = item
-    }
+    @Label("_") package let item: ItemNumber
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(ItemPath(from: self.item))

@@ -10,13 +10,13 @@ import Wire
     /// The name of the user metadata that holds a file's WebDAV properties.
     package static let propertiesHeader = "dav-properties"
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
-    package let missingFolders: MissingFolders
-    package let file: NewFile
-    package let content: FileContent
-    package let precondition: ItemPrecondition
+    @Label("_") package let file: NewFile
+    @Label("_") package let content: FileContent
+    @Label("to") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
+    package private(set) var missingFolders: MissingFolders = .refused
+    package private(set) var precondition: ItemPrecondition = .none
     /// If set, the content is stored as an old version instead of the current one.
     package var imported: ImportedVersion?
     /// If set, the command also does what WebDAV would otherwise look up first: it requires an
@@ -24,20 +24,6 @@ import Wire
     package var conditions: SaveConditions?
     /// Only used if the content is an upload.
     package var blocks = SpanningBlocks()
-
-    package init(
-        _ file: NewFile, _ content: FileContent, to path: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible, missingFolders: MissingFolders = .refused,
-        precondition: ItemPrecondition = .none
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.missingFolders = missingFolders
-        self.file = file
-        self.content = content
-        self.precondition = precondition
-    }
 
     private var isWellFormed: Bool { self.content.allows(size: self.file.size) }
 

@@ -22,15 +22,9 @@ import Wire
         private var isWellFormed: Bool { self.content.allows(size: self.file.size) }
     }
 
-    package let drive: BucketName
-    package let subject: Subject
-    @Limit(CatalogLimits.filesPerCommand) package let files: [File]
-
-    package init(_ files: [File], in drive: BucketName, by subject: some SubjectConvertible) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.files = files
-    }
+    @Label("_") @Limit(CatalogLimits.filesPerCommand) package let files: [File]
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
 
     @Wire package enum Outcome: CommandOutcome {
         /// The outcome for each file, in the order of the command.

@@ -46,6 +46,10 @@ package protocol SubjectConvertible {
     var subject: Subject { get }
 }
 
+/// Makes a derived initializer take `some SubjectConvertible` for the property `subject`.
+@attached(peer)
+macro Convertible() = #externalMacro(module: "Macros", type: "MarkerMacro")
+
 extension Subject: SubjectConvertible {
     package var subject: Subject { self }
 }

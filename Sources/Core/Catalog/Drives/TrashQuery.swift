@@ -6,21 +6,11 @@ import Wire
 @Wire package struct TrashQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 66, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
+    @Label("of") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// The previous page's `next`, or `nil` for the first page.
-    package let after: TrashPosition?
-    @Limit(CatalogLimits.listPage) package let limit: Int
-
-    package init(
-        of drive: BucketName, for subject: some SubjectConvertible, after: TrashPosition? = nil,
-        limit: Int = CatalogLimits.listPage
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.after = after
-        self.limit = limit
-    }
+    package private(set) var after: TrashPosition?
+    @Limit(CatalogLimits.listPage) package private(set) var limit: Int = CatalogLimits.listPage
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> TrashPage {
         let after = self.after.map { (self.drive, $0.deleted, $0.item) }

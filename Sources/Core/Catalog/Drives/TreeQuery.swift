@@ -7,23 +7,12 @@ import Wire
 @Wire package struct TreeQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 216, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let folder: ItemPath
+    @Label("below") package let folder: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// The previous page's `next`, or empty for the first page.
-    @Limit(CatalogLimits.itemDepth) package let start: [TreePosition]
-    @Limit(CatalogLimits.itemPage) package let limit: Int
-
-    package init(
-        below folder: ItemPath, in drive: BucketName, for subject: some SubjectConvertible,
-        start: [TreePosition] = [], limit: Int = CatalogLimits.itemPage
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.folder = folder
-        self.start = start
-        self.limit = limit
-    }
+    @Limit(CatalogLimits.itemDepth) package private(set) var start: [TreePosition] = []
+    @Limit(CatalogLimits.itemPage) package private(set) var limit: Int = CatalogLimits.itemPage
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> TreePage {
         let target = try drive.require(self.folder, for: self.subject)

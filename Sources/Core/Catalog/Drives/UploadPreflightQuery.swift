@@ -7,26 +7,16 @@ import Wire
 @Wire package struct UploadPreflightQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 79, mayAnswerFromMemory: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
-    package let sizeBytes: UInt64
+    @Label("for") package let sizeBytes: UInt64
+    @Label("at") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
     /// The time at which to check locks, or `nil` to ignore them.
     package var now: Timestamp?
     /// The condition on the file at `path`, or `nil` if `path` may also be a folder to upload to.
     package var precondition: ItemPrecondition?
     /// Whether missing folders will be created. Only used with a `precondition`.
     package var createsParents = false
-
-    package init(
-        for sizeBytes: UInt64, at path: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.sizeBytes = sizeBytes
-    }
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> UploadPreflight {
         guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }

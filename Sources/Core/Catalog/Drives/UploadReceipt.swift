@@ -34,15 +34,9 @@ extension PutFile {
 @Wire package struct UploadReceiptQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 207, mayAnswerFromMemory: true)
 
-    package let name: ItemName
-    package let folder: DriveItem
-    package let subject: Subject
-
-    package init(of name: ItemName, in folder: DriveItem, for subject: some SubjectConvertible) {
-        self.name = name
-        self.folder = folder
-        self.subject = subject.subject
-    }
+    @Label("of") package let name: ItemName
+    @Label("in") package let folder: DriveItem
+    @Label("for") @Convertible package let subject: Subject
 
     package var drive: BucketName { self.folder.drive }
 

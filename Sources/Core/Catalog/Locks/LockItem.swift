@@ -6,10 +6,10 @@ import Wire
 @Wire package struct LockItem: DriveCommand, SubjectCommand {
     package static let rules = CommandRules(tag: 200, scope: .dataGroups, proposer: .edge)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
-    package let request: Request
+    @Label("_") package let request: Request
+    @Label("on") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
     /// How long the lock lasts from now on, up to `CatalogLimits.lockSeconds`.
     package let seconds: UInt32
 
@@ -18,17 +18,6 @@ import Wire
         @Tag(1) case new(LockToken, Lock.Terms)
         /// A lock that covers the item, and whose token the subject presents.
         @Tag(0) case refresh
-    }
-
-    package init(
-        _ request: Request, on path: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible, seconds: UInt32
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.request = request
-        self.seconds = seconds
     }
 
     @Wire package enum Outcome: CommandOutcome {

@@ -6,21 +6,11 @@ import Wire
 @Wire package struct LocksQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 200, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
+    @Label("_") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// Locks that have expired by this time are ignored. Log time stands still in an idle group.
-    package let now: Timestamp
-
-    package init(
-        _ path: ItemPath, in drive: BucketName, for subject: some SubjectConvertible,
-        at now: Timestamp
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.now = now
-    }
+    @Label("at") package let now: Timestamp
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> FoundLocks {
         let target = try drive.require(self.path, for: self.subject)

@@ -7,20 +7,10 @@ import Wire
 @Wire package struct UnlockItem: ItemCommand {
     package static let rules = CommandRules(tag: 201, scope: .dataGroups, proposer: .edge)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
-    package let token: LockToken
-
-    package init(
-        _ token: LockToken, on path: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.token = token
-    }
+    @Label("_") package let token: LockToken
+    @Label("on") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let target = try tree.view.require(self.path, for: self.subject, as: .editor)

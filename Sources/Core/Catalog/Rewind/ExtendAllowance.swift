@@ -11,16 +11,10 @@ import Wire
         tag: 138, scope: .dataGroups, proposer: .edge, isIdempotent: true)
     package static let duration: Duration = .seconds(600)
 
-    package let drive: BucketName
-    package let subject: Subject
     /// A folder that the subject may edit.
-    package let path: ItemPath
-
-    package init(for path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-    }
+    @Label("for") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let target = try tree.view.require(

@@ -8,25 +8,14 @@ import Wire
 @Wire package struct HistoryQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 136, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let folder: ItemNumber
-    package let time: Timestamp
+    @Label("below") package let folder: ItemNumber
+    @Label("since") package let time: Timestamp
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// The previous page's `next`, or empty for the first page.
-    @Limit(CatalogLimits.itemDepth + 1) package let start: [HistoryPosition]
+    @Limit(CatalogLimits.itemDepth + 1) package private(set) var start: [HistoryPosition] = []
     /// Whether to read all old versions of the changed files, for a `RewindActivity`.
     package var listsOverwrites = false
-
-    package init(
-        below folder: ItemNumber, since time: Timestamp, in drive: BucketName,
-        for subject: some SubjectConvertible, start: [HistoryPosition] = []
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.folder = folder
-        self.time = time
-        self.start = start
-    }
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> HistoryPage {
         guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }

@@ -6,27 +6,17 @@ import Wire
 @Wire package struct SearchQuery: Query {
     package static let rules = QueryRules(tag: 75, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
-    package let subject: Subject
+    @Label("_") package let terms: SearchTerms
     /// The items to search below, at most `CatalogLimits.mountsPerUser`. Those that the subject
     /// can't read are ignored.
-    @Limit(CatalogLimits.mountsPerUser) package let tops: [ItemNumber]
+    @Label("below") @Limit(CatalogLimits.mountsPerUser) package let tops: [ItemNumber]
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
     /// Whether `tops` can be results too. The drive's root never is.
     package var includesTops = false
-    package let terms: SearchTerms
     /// The position of the previous page's last result, which may be in another drive.
     package var after: SearchPosition?
     @Limit(CatalogLimits.listPage) package var limit: Int = CatalogLimits.listPage
-
-    package init(
-        _ terms: SearchTerms, below tops: [ItemNumber], in drive: BucketName,
-        for subject: some SubjectConvertible
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.tops = tops
-        self.terms = terms
-    }
 
     package var slot: Slot? { self.drive.slot }
 

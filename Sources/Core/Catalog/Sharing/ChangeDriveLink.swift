@@ -6,21 +6,11 @@ import Wire
 @Wire package struct ChangeDriveLink: ItemCommand {
     package static let rules = CommandRules(tag: 84, scope: .dataGroups, proposer: .edge)
 
-    package let token: TokenHash
-    package let drive: BucketName
+    @Label("_") package let token: TokenHash
+    @Label("in") package let drive: BucketName
     /// The acting user, who must be a manager of the item.
-    package let subject: Subject
-    package let changes: LinkChanges
-
-    package init(
-        _ token: TokenHash, in drive: BucketName, by subject: some SubjectConvertible,
-        _ changes: LinkChanges
-    ) {
-        self.token = token
-        self.drive = drive
-        self.subject = subject.subject
-        self.changes = changes
-    }
+    @Label("by") @Convertible package let subject: Subject
+    @Label("_") package let changes: LinkChanges
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry

@@ -73,34 +73,20 @@ extension DriveLink {
     package static let rules = CommandRules(
         tag: 75, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let drive: BucketName
+    @Label("_") package let token: TokenHash
+    @Label("to") package let path: ItemPath
+    @Label("in") package let drive: BucketName
     /// The link's creator, who must be a manager of the item.
-    package let subject: Subject
-    package let path: ItemPath
-    package let token: TokenHash
-    @Limit(CatalogLimits.userLabelBytes) package let label: String
+    @Label("by") @Convertible package let subject: Subject
+    @Limit(CatalogLimits.userLabelBytes) package private(set) var label: String = ""
     /// The link's lifetime, or `nil` if it never expires.
-    package let lifetimeSeconds: UInt32?
-    package let password: PasswordRecord?
+    package private(set) var lifetimeSeconds: UInt32?
+    package private(set) var password: PasswordRecord?
     package var terms = DriveLinkTerms()
     /// See `DriveLink.encryptedSecret`.
     @Limit(DriveLink.maxSecretBytes) package var encryptedSecret: [UInt8] = []
     /// See `DriveLink.title`.
     @Limit(CatalogLimits.userLabelBytes) package var title = ""
-
-    package init(
-        _ token: TokenHash, to path: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible,
-        label: String = "", lifetimeSeconds: UInt32? = nil, password: PasswordRecord? = nil
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.token = token
-        self.label = label
-        self.lifetimeSeconds = lifetimeSeconds
-        self.password = password
-    }
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
@@ -133,16 +119,10 @@ extension DriveLink {
     package static let rules = CommandRules(
         tag: 76, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let token: TokenHash
-    package let drive: BucketName
+    @Label("_") package let token: TokenHash
+    @Label("in") package let drive: BucketName
     /// The acting user, who must be the link's creator or a manager of the item.
-    package let subject: Subject
-
-    package init(_ token: TokenHash, in drive: BucketName, by subject: some SubjectConvertible) {
-        self.token = token
-        self.drive = drive
-        self.subject = subject.subject
-    }
+    @Label("by") @Convertible package let subject: Subject
 
     package enum Outcome: UInt8, CommandOutcome {
         case linkDeleted = 60

@@ -26,16 +26,10 @@ import Wire
 @Wire package struct DriveLinksQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 74, mayAnswerFromMemory: false)
 
-    package let path: ItemPath
-    package let drive: BucketName
+    @Label("to") package let path: ItemPath
+    @Label("in") package let drive: BucketName
     /// The requesting user, who must be a manager of the item.
-    package let subject: Subject
-
-    package init(to path: ItemPath, in drive: BucketName, for subject: some SubjectConvertible) {
-        self.path = path
-        self.drive = drive
-        self.subject = subject.subject
-    }
+    @Label("for") @Convertible package let subject: Subject
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> [DriveLink] {
         let target = try drive.require(self.path, for: self.subject, as: .manager, trash: .included)
@@ -47,15 +41,10 @@ import Wire
 @Wire package struct AllDriveLinksQuery: SubjectQuery, PagedQuery {
     package static let rules = QueryRules(tag: 89, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
+    @Label("in") package let drive: BucketName
     /// The requesting user, who must be a manager of the root.
-    package let subject: Subject
+    @Label("for") @Convertible package let subject: Subject
     package var after: KeySuffix?
-
-    package init(in drive: BucketName, for subject: some SubjectConvertible) {
-        self.drive = drive
-        self.subject = subject.subject
-    }
 
     package func answer(
         in drive: DriveView, from view: CatalogView

@@ -7,17 +7,11 @@ import Wire
 @Wire package struct GrantsQuery: SubjectQuery, PagedQuery {
     package static let rules = QueryRules(tag: 72, mayAnswerFromMemory: false)
 
-    package let drive: BucketName
+    @Label("on") package let path: ItemPath?
+    @Label("in") package let drive: BucketName
     /// The requesting user, who must be a manager.
-    package let subject: Subject
-    package let path: ItemPath?
+    @Label("for") @Convertible package let subject: Subject
     package var after: KeySuffix?
-
-    package init(on path: ItemPath?, in drive: BucketName, for subject: some SubjectConvertible) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-    }
 
     package func answer(
         in drive: DriveView, from view: CatalogView

@@ -7,16 +7,10 @@ import Wire
 @Wire package struct NestedLinksQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 221, mayAnswerFromMemory: false)
 
-    package let item: DriveItem
-    package let subject: Subject
+    @Label("below") package let item: DriveItem
+    @Label("for") @Convertible package let subject: Subject
     /// The previous page's `next`, or empty for the first page.
-    @Limit(NestedLinks.maxStartBytes) package let start: [UInt8]
-
-    package init(below item: DriveItem, for subject: some SubjectConvertible, start: [UInt8] = []) {
-        self.item = item
-        self.subject = subject.subject
-        self.start = start
-    }
+    @Limit(NestedLinks.maxStartBytes) package private(set) var start: [UInt8] = []
 
     package var drive: BucketName { self.item.drive }
 

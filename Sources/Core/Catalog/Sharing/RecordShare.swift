@@ -46,21 +46,11 @@ import Wire
     package static let rules = CommandRules(
         tag: 74, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let item: DriveItem
-    package let subject: Subject
-    package let isDeclined: Bool
+    @Label("_") package let item: DriveItem
+    @Label("by") @Convertible package let subject: Subject
     /// The user's team that the item is shared with, or `nil` if it is shared with the user.
-    package let team: UserName?
-
-    package init(
-        _ item: DriveItem, by subject: some SubjectConvertible, in team: UserName? = nil,
-        isDeclined: Bool
-    ) {
-        self.item = item
-        self.subject = subject.subject
-        self.team = team
-        self.isDeclined = isDeclined
-    }
+    @Label("in") package private(set) var team: UserName?
+    package let isDeclined: Bool
 
     package enum Outcome: UInt8, CommandOutcome {
         case shareRecorded = 58

@@ -9,16 +9,10 @@ import Wire
 @Wire package struct RevokeNestedLinks: DriveCommand {
     package static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .edge)
 
-    package let item: DriveItem
-    package let subject: Subject
+    @Label("below") package let item: DriveItem
+    @Label("by") @Convertible package let subject: Subject
     /// `next` of the previous outcome, or empty for the first page.
-    @Limit(NestedLinks.maxStartBytes) package let start: [UInt8]
-
-    package init(below item: DriveItem, by subject: some SubjectConvertible, start: [UInt8] = []) {
-        self.item = item
-        self.subject = subject.subject
-        self.start = start
-    }
+    @Limit(NestedLinks.maxStartBytes) package private(set) var start: [UInt8] = []
 
     @Wire package enum Outcome: CommandOutcome {
         /// `next` is the start of the next page, or empty if this was the last one.

@@ -7,26 +7,15 @@ import Wire
     package static let rules = CommandRules(
         tag: 71, scope: .dataGroups, proposer: .edge)
 
-    package let drive: BucketName
-    /// The user who shares the item.
-    package let subject: Subject
-    package let path: ItemPath
-    package let recipient: UserName
     /// The new role, or `nil` to revoke it. Grants on ancestors are unaffected.
-    package let role: DriveRole?
+    @Label("_") package let role: DriveRole?
+    @Label("to") package let recipient: UserName
+    @Label("on") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    /// The user who shares the item.
+    @Label("by") @Convertible package let subject: Subject
     /// When the grant expires, or `nil` to keep that as it is.
     package var expires: NewSetting<Timestamp>?
-
-    package init(
-        _ role: DriveRole?, to recipient: UserName, on path: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.recipient = recipient
-        self.role = role
-    }
 
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry

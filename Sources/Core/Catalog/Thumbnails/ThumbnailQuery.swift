@@ -6,23 +6,12 @@ import Wire
 @Wire package struct ThumbnailQuery: SubjectQuery {
     package static let rules = QueryRules(tag: 90, mayAnswerFromMemory: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
-    package let size: ThumbnailSize
+    @Label("of") package let path: ItemPath
+    package private(set) var size: ThumbnailSize = .small
     /// The version of the file, or `nil` for the current one.
-    package let version: VersionID?
-
-    package init(
-        of path: ItemPath, size: ThumbnailSize = .small, version: VersionID? = nil,
-        in drive: BucketName, for subject: some SubjectConvertible
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.size = size
-        self.version = version
-    }
+    package private(set) var version: VersionID?
+    @Label("in") package let drive: BucketName
+    @Label("for") @Convertible package let subject: Subject
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> FoundThumbnail {
         let target = try drive.require(self.path, for: self.subject, trash: .visible)

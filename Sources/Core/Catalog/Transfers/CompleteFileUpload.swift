@@ -8,17 +8,18 @@ import Wire
     package static let rules = CommandRules(
         tag: 81, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let id: UploadID
+    @Label("_") package let id: UploadID
     /// The upload's parts, as the edge read them at `revision`.
-    package let parts: PartTable
+    @Label("_") package let parts: PartTable
     package let revision: UInt64
     package let etag: ObjectETag
     @Limit(32...32) package let contentHash: [UInt8]?
-    @Limit(CatalogLimits.checksumsPerObject) package let checksums: [ObjectChecksum]
+    @Limit(CatalogLimits.checksumsPerObject)
+    package private(set) var checksums: [ObjectChecksum] = []
     /// A destination that overrides the original one, which may have been deleted.
-    package let path: ItemPath?
+    @Label("to") package private(set) var path: ItemPath?
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
     /// The bytes of a version whose chunks the upload has too. They count only if that version is
     /// the one that the upload replaces.
     package var shared: SharedBytes?
@@ -28,23 +29,6 @@ import Wire
     @Wire package struct SharedBytes: WireMessage, Equatable {
         @Label("_") package let count: UInt64
         @Label("of") package let version: VersionID
-    }
-
-    package init(
-        _ id: UploadID, _ parts: PartTable, revision: UInt64, etag: ObjectETag,
-        contentHash: [UInt8]?, checksums: [ObjectChecksum] = [], to path: ItemPath? = nil,
-        in drive: BucketName,
-        by subject: some SubjectConvertible
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.id = id
-        self.parts = parts
-        self.revision = revision
-        self.etag = etag
-        self.contentHash = contentHash
-        self.checksums = checksums
-        self.path = path
     }
 
     package func outcome(refusedFor reason: DriveRefusal) -> DriveOutcome {

@@ -13,21 +13,11 @@ import Wire
     /// The maximum number of chunks in all parts of one command.
     package static let maxChunks = 256
 
-    package let upload: UploadName
-    package let subject: Subject
-    package let base: FileUpload.Base
     /// Parts of `upload`, all of whose chunks are marked as shared.
-    @Limit(Self.maxChunks) package let parts: [PutPart]
-
-    package init(
-        _ parts: [PutPart], of upload: UploadName, from base: FileUpload.Base,
-        by subject: some SubjectConvertible
-    ) {
-        self.upload = upload
-        self.subject = subject.subject
-        self.base = base
-        self.parts = parts
-    }
+    @Label("_") @Limit(Self.maxChunks) package let parts: [PutPart]
+    @Label("of") package let upload: UploadName
+    @Label("from") package let base: FileUpload.Base
+    @Label("by") @Convertible package let subject: Subject
 
     package typealias Outcome = OpenFileUpload.Outcome
 

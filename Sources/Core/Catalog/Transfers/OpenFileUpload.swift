@@ -8,24 +8,13 @@ import Wire
     package static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let drive: BucketName
-    package let subject: Subject
+    @Label("_") package let plan: FileUpload.Plan
     /// A folder and a name in it, or a file. For an open-ended plan, any item.
-    package let path: ItemPath
-    package let createsParents: Bool
-    package let plan: FileUpload.Plan
+    @Label("to") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    @Label("by") @Convertible package let subject: Subject
+    package private(set) var createsParents = false
     package var base: FileUpload.Base?
-
-    package init(
-        _ plan: FileUpload.Plan, to path: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible, createsParents: Bool = false
-    ) {
-        self.drive = drive
-        self.subject = subject.subject
-        self.path = path
-        self.createsParents = createsParents
-        self.plan = plan
-    }
 
     @Wire package enum Outcome: CommandOutcome {
         @Tag(98) case fileUploadOpened(FileUpload)

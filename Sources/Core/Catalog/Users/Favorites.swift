@@ -28,18 +28,9 @@ import Wire
     package static let rules = CommandRules(
         tag: 126, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let subject: Subject
-    package let added: DriveItem?
-    @Limit(Favorites.maxCount) package let removed: [DriveItem]
-
-    package init(
-        of subject: some SubjectConvertible, adding added: DriveItem? = nil,
-        removing: [DriveItem] = []
-    ) {
-        self.subject = subject.subject
-        self.added = added
-        self.removed = removing
-    }
+    @Label("of") @Convertible package let subject: Subject
+    @Label("adding") package private(set) var added: DriveItem?
+    @Label("removing") @Limit(Favorites.maxCount) package private(set) var removed: [DriveItem] = []
 
     package enum Outcome: UInt8, CommandOutcome {
         case favoritesChanged = 126
