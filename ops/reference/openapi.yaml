@@ -397,7 +397,7 @@ paths:
     delete:
       summary: Permanently remove a user. Administrators only. Sensitive
       parameters:
-        - name: heir
+        - name: new_owner
           in: query
           required: true
           schema: {type: string}
@@ -536,7 +536,7 @@ paths:
     delete:
       summary: Permanently remove a team. Administrators only. Sensitive
       parameters:
-        - name: heir
+        - name: new_owner
           in: query
           required: true
           schema: {type: string}
@@ -789,7 +789,7 @@ paths:
               type: object
               required: [changes]
               properties:
-                life: {type: string, nullable: true, description: "The drive's `life`. If it has changed, the request is rejected with 409 `drive-restored`"}
+                restore_generation: {type: string, nullable: true, description: "The drive's `restore_generation`. If it has changed, the request is rejected with 409 `drive-restored`"}
                 changes:
                   type: array
                   maxItems: 1000
@@ -870,7 +870,7 @@ paths:
               type: object
               required: [files]
               properties:
-                life: {type: string, nullable: true, description: "The drive's `life`. If it has changed, the request is rejected with 409 `drive-restored`"}
+                restore_generation: {type: string, nullable: true, description: "The drive's `restore_generation`. If it has changed, the request is rejected with 409 `drive-restored`"}
                 files:
                   type: array
                   minItems: 1
@@ -912,7 +912,7 @@ paths:
               required: [files]
               additionalProperties: false
               properties:
-                life: {type: string, nullable: true, description: "The drive's `life`. If it has changed, the request is rejected with 409 `drive-restored`"}
+                restore_generation: {type: string, nullable: true, description: "The drive's `restore_generation`. If it has changed, the request is rejected with 409 `drive-restored`"}
                 expires_in:
                   type: integer
                   nullable: true
@@ -1837,7 +1837,7 @@ paths:
                     `base` has all its blocks, at any position
                 if_version: {type: string, nullable: true, description: Fail with 412 unless this is the file's version}
                 if_absent: {type: boolean, nullable: true, description: Fail with 412 if the name is taken}
-                life: {type: string, nullable: true, description: Fail with 409 `drive-restored` if the drive has another}
+                restore_generation: {type: string, nullable: true, description: Fail with 409 `drive-restored` if the drive has another}
                 signed_urls:
                   type: boolean
                   nullable: true
@@ -2127,7 +2127,7 @@ paths:
         - {$ref: "#/components/parameters/cursor"}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 1000}}
         - {$ref: "#/components/parameters/fields"}
-        - {$ref: "#/components/parameters/life"}
+        - {$ref: "#/components/parameters/restore_generation"}
         - name: digest
           in: query
           schema: {type: boolean, default: false}
@@ -2196,7 +2196,7 @@ paths:
         current name and folder, including after a move. A `left` entry means that the item is no longer anywhere
         below the folder. Apply entries in order; an item may be reported more than once, and before its folder. When
         `has_more` is false, the result equals the tree at that moment. Only then delete the items that have left,
-        along with anything still in them. After `reset`, list everything again. With `life`, a reset means only that the
+        along with anything still in them. After `reset`, list everything again. With `restore_generation`, a reset means only that the
         cursor has expired; the request gets 409 instead if the drive lacks the cursor's history, because it was restored
         from a backup or snapshot, or the folder changed more than 90 days ago. Don't take what is then missing for deleted.
       parameters:
@@ -2221,7 +2221,7 @@ paths:
           schema: {type: boolean, default: false}
           description: Also report the folders above a change, with their new totals and `change`
         - {$ref: "#/components/parameters/fields"}
-        - {$ref: "#/components/parameters/life"}
+        - {$ref: "#/components/parameters/restore_generation"}
       responses:
         "200":
           description: The changes, and the next cursor
@@ -2229,10 +2229,10 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [reset, changes, cursor, has_more, role, folder, life, time]
+                required: [reset, changes, cursor, has_more, role, folder, restore_generation, time]
                 properties:
                   folder: {$ref: "#/components/schemas/File"}
-                  life: {type: string, description: Changes when the drive is restored from a backup or marked as restored}
+                  restore_generation: {type: string, description: Changes when the drive is restored from a backup or marked as restored}
                   time: {type: string, format: date-time, description: The edge's clock}
                   reset: {type: boolean}
                   role: {type: string, enum: [viewer, editor, manager], description: The session's role on the folder}
@@ -2294,11 +2294,11 @@ components:
   parameters:
     id: {name: id, in: path, required: true, schema: {type: string}, example: "ada:2"}
     cursor: {name: cursor, in: query, schema: {type: string}, description: "The next_cursor of the previous page. A page may be short or empty: only a null next_cursor ends a listing"}
-    life:
-      name: life
+    restore_generation:
+      name: restore_generation
       in: query
       schema: {type: string}
-      description: The `life` from `/v1/changes`. If the drive now has another, the request gets 409 `drive-restored`
+      description: The `restore_generation` from `/v1/changes`. If the drive now has another, the request gets 409 `drive-restored`
     fields:
       name: fields
       in: query

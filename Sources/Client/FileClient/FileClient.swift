@@ -43,8 +43,8 @@ package final class FileClient: Sendable {
             security: security)
         self.objects = ObjectClient(edges: self.edges)
         self.versions = VersionClient(objects: self.objects)
-        self.slots = TransferSlots { [line = self.edges.line, jobs = options.jobs] in
-            jobs ?? line.pace.requestsInFlight
+        self.slots = TransferSlots { [network = self.edges.network, jobs = options.jobs] in
+            jobs ?? network.transferLimits.requestsInFlight
         }
         self.links = LinkClient(edges: self.edges, environment: environment, jobs: self.slots.count)
         if case .session = options.credentials {
@@ -61,13 +61,13 @@ package final class FileClient: Sendable {
         if case .accessKey(let key, _) = self.options.credentials { key } else { nil }
     }
 
-    /// How to divide transfers into requests, according to the line's recent speed.
-    package func pace(for direction: LineEstimator.Direction) -> Pace {
-        self.edges.line.estimate { $0.pace(for: [direction], at: $1) }
+    /// How to divide transfers into requests, according to the connection's recent speed.
+    package func transferLimits(for direction: NetworkEstimator.Direction) -> TransferLimits {
+        self.edges.network.estimate { $0.transferLimits(for: [direction], at: $1) }
     }
 
     /// The sizes of all bodies so far, as they were on the wire.
-    package var traffic: (sentBytes: UInt64, receivedBytes: UInt64) { self.edges.line.traffic }
+    package var traffic: (sentBytes: UInt64, receivedBytes: UInt64) { self.edges.network.traffic }
 
     /// Closes idle connections.
     package func close() { self.edges.close() }

@@ -10,7 +10,7 @@ package struct FileClientOptions: Sendable {
     /// The region for SigV4 signatures. Edges accept any.
     package var region = "holdfast"
     /// The number of files, or parts of large files, to transfer concurrently, or `nil` to follow
-    /// the measured `Pace`.
+    /// the measured `TransferLimits`.
     package var jobs: Int?
     /// The part size for large files, or `nil` to derive it from the file size.
     package var partBytes: UInt64?
@@ -35,7 +35,7 @@ package struct FileClientOptions: Sendable {
     package static let jobsRange = 1...64
     /// The lowest bandwidth limit in bytes per second: twice the rate at which a transfer times
     /// out.
-    package static let minBandwidthLimit = UInt64(2 * TransferLimits.minBytesPerSecond)
+    package static let minBandwidthLimit = UInt64(2 * TransferBounds.minBytesPerSecond)
     package static let maxEdges = 64
 
     /// The credentials with which requests are authenticated.
@@ -58,7 +58,7 @@ package struct FileClientOptions: Sendable {
 }
 
 /// Size and time limits for transfers.
-enum TransferLimits {
+enum TransferBounds {
     /// The number of bytes per file held in memory at a time.
     static let pieceBytes = 1 << 20
     /// The maximum size of one read from a connection.

@@ -82,11 +82,14 @@ extension Engine {
     }
 
     /// Makes the queued local changes, and returns the jobs that may start after the commit.
-    func dispatch(_ pace: (upload: Pace, download: Pace), isPlanFresh: Bool) -> [Job] {
+    func dispatch(
+        _ transferLimits: (upload: TransferLimits, download: TransferLimits), isPlanFresh: Bool
+    ) -> [Job] {
         let planner = self.planner(at: self.now)
         var jobs: [Job] = []
         for lane in Lane.allCases {
-            var limits = lane.limits(lane == .send || lane == .upload ? pace.upload : pace.download)
+            var limits = lane.limits(
+                lane == .send || lane == .upload ? transferLimits.upload : transferLimits.download)
             if lane == .send { limits.items = min(limits.items, self.schedule.maxBatchItems) }
             for _ in 0..<max(0, limits.jobs - self.schedule.running[lane, default: 0]) {
                 let steps = self.take(from: lane, limits.items, limits.bytes) {

@@ -9,7 +9,7 @@ import SyncPlan
 struct Round: Sendable {
     let arrivals: Arrivals
     let pull: Pull?
-    let pace: (upload: Pace, download: Pace)
+    let transferLimits: (upload: TransferLimits, download: TransferLimits)
 }
 
 /// The output of a round. Everything that its jobs rely on has been committed.
@@ -146,7 +146,7 @@ final class Engine {
         }
         try onState { () throws(StoreError) in try self.trees.check() }
         if self.trees.hasNewExclusions { try self.commit() }
-        let jobs = self.dispatch(round.pace, isPlanFresh: isPlanning)
+        let jobs = self.dispatch(round.transferLimits, isPlanFresh: isPlanning)
         try self.commit()
         return self.report(jobs, hasPlanned: isPlanning, nextFullScan: self.nextFullScan)
     }
@@ -162,7 +162,9 @@ final class Engine {
         var position = self.trees.position
         position.remotePath = Self.normalized(self.setup.options.remotePath)
         (position.drive, position.number) = (pull.folder.drive, pull.folder.number)
-        (position.life, position.cursor) = (pull.folder.life, pull.state.cursor)
+        (position.restoreGeneration, position.cursor) = (
+            pull.folder.restoreGeneration, pull.state.cursor
+        )
         position.user = pull.user
         self.trees.position = position
         self.isWritable = pull.state.isWritable

@@ -30,13 +30,13 @@ enum Lane: CaseIterable, Sendable {
     }
 
     /// Returns how many jobs may run at once, and how many items and bytes each may have.
-    func limits(_ pace: Pace) -> (jobs: Int, items: Int, bytes: UInt64) {
-        let requests = min(max(pace.requestsInFlight, 2), 4)
+    func limits(_ transferLimits: TransferLimits) -> (jobs: Int, items: Int, bytes: UInt64) {
+        let requests = min(max(transferLimits.requestsInFlight, 2), 4)
         return switch self {
         case .local: (1, 4_096, .max)
         case .hash: (2, 1_000, 16 << 20)
         case .hashLarge: (2, 16, 16 << 20)
-        case .send, .fetch: (requests, 1_000, UInt64(min(pace.requestBytes, 8 << 20)))
+        case .send, .fetch: (requests, 1_000, UInt64(min(transferLimits.requestBytes, 8 << 20)))
         case .upload, .download: (requests, 1, .max)
         }
     }

@@ -38,7 +38,8 @@ struct RemoteFeed {
             throw .otherUser(position.user)
         }
         var folder = RemoteFolder(
-            client: client, drive: position.drive, number: position.number, life: position.life)
+            client: client, drive: position.drive, number: position.number,
+            restoreGeneration: position.restoreGeneration)
         if position.number == 0 {
             do {
                 folder = try await RemoteFolder.open(path, createsMissing: true, client: client)

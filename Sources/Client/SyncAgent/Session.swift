@@ -81,8 +81,10 @@ final class Session {
                 || arrivals.results.contains(where: \.needsPull)
             let pull = needsPull ? try await self.feed.pull(after: arrivals.results) : nil
             let client = self.setup.client
-            let pace = (client.pace(for: .upload), client.pace(for: .download))
-            let round = Round(arrivals: arrivals, pull: pull, pace: pace)
+            let transferLimits = (
+                client.transferLimits(for: .upload), client.transferLimits(for: .download)
+            )
+            let round = Round(arrivals: arrivals, pull: pull, transferLimits: transferLimits)
             let report = try await self.engine.run { (engine) throws(SyncError) in
                 try engine.advance(round)
             }

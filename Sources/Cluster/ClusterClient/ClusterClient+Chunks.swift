@@ -73,7 +73,7 @@ extension ClusterClient {
     ) async throws(ClusterError) -> CommandResult {
         invariant(command.isIdempotent, "only idempotent commands are sent without an identity")
         self.counters.commands.add()
-        return try await self.decide(
+        return try await self.proposeToLeader(
             CatalogCommand(operation: command), in: group, deadline: deadline
         ).result
     }

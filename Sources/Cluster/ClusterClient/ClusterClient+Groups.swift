@@ -66,7 +66,7 @@ extension ClusterClient {
             let identity = try await self.beginCommand(in: group, deadline: deadline)
             defer { self.state.withLock { $0.windows[group]?.end(identity) } }
             let command = CatalogCommand(identity: identity, operation: operation)
-            let decision = try await self.decide(
+            let decision = try await self.proposeToLeader(
                 command, in: group, deadline: deadline, check: check)
             guard decision.result == .refused(.sessionUnknown) else { return decision.result }
             self.state.withLock { $0.windows[group]?.sessionLost(with: identity) }
@@ -98,7 +98,7 @@ extension ClusterClient {
         let session = SessionID(self.environment.randomNumber())
         defer { self.state.withLock { $0.windows[group]?.openingFailed() } }
         let command = CatalogCommand(OpenSession(session))
-        let decision = try await self.decide(command, in: group, deadline: deadline)
+        let decision = try await self.proposeToLeader(command, in: group, deadline: deadline)
         switch decision.result.read(as: OpenSession.Outcome.self) {
         case .sessionOpened(let first):
             self.state.withLock { $0.windows[group]?.opened(session, firstSequence: first) }
@@ -116,7 +116,7 @@ extension ClusterClient {
     ///
     /// - Throws: `.outcomeUnknown` only for a command with an identity. Other commands are
     ///   idempotent, so they get the underlying error.
-    func decide(
+    func proposeToLeader(
         _ command: CatalogCommand, in group: GroupID, deadline: Instant, check: CommandGuard? = nil
     ) async throws(ClusterError) -> Decision {
         let commands = [command.encoded]

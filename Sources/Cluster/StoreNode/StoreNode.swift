@@ -1,6 +1,7 @@
-// StoreNode is a node's store role. `StoreNode` serves a `ChunkStore` to other nodes, and `Janitor`
-// keeps its contents in step with the catalog by deleting, repairing and scrubbing chunks. Start
-// with these two. `JanitorPlan`, `RepairPass` and `ScrubStatus` hold the janitor's pure decisions.
+// StoreNode is a node's store role. `StoreNode` serves a `ChunkStore` to other nodes, and
+// `StoreMaintenance` keeps its contents in step with the catalog by deleting, repairing and
+// scrubbing chunks. Start with these two. `GarbagePlan`, `RepairPass` and `ScrubStatus` hold the
+// pure decisions.
 
 import ChunkProtocol
 import ChunkStore
@@ -14,11 +15,11 @@ import Wire
 /// chunks that it holds.
 package struct StoreNode: Sendable {
     private let store: ChunkStore
-    private let janitor: Janitor?
+    private let maintenance: StoreMaintenance?
 
-    package init(store: ChunkStore, janitor: Janitor? = nil) {
+    package init(store: ChunkStore, maintenance: StoreMaintenance? = nil) {
         self.store = store
-        self.janitor = janitor
+        self.maintenance = maintenance
     }
 
     /// The codes with which a store refuses a call. The values are part of the wire protocol.
@@ -50,7 +51,7 @@ package struct StoreNode: Sendable {
             case StoreCallKind.status:
                 return .response(PeerResponse(head: await self.store.status().encoded))
             case StoreCallKind.scrub:
-                let status = await self.janitor?.scrubStatus(starting: request.head == [1])
+                let status = await self.maintenance?.scrubStatus(starting: request.head == [1])
                 return .response(PeerResponse(head: (status ?? ScrubStatus()).encoded))
             default:
                 return .refused(

@@ -51,7 +51,7 @@ import Primitives
     package let hasMore: Bool
     package let role: String
     package let folder: FileDocument
-    package let life: String
+    package let restoreGeneration: String
     package let time: String
 
     @Memberwise package struct Entry: APIDocument {

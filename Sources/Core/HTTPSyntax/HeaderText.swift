@@ -82,8 +82,8 @@ package enum HeaderText {
                 continue
             }
             written.append(" \(name)=\(Self.replacingBeyondASCII(content))")
-            let isStated = pieces.contains { $0.filter { $0 != " " }.hasPrefix("\(name)*=") }
-            if !isStated {
+            let isDeclared = pieces.contains { $0.filter { $0 != " " }.hasPrefix("\(name)*=") }
+            if !isDeclared {
                 let plain = PercentCoding.encode(
                     Array(Self.unquoted(content).utf8), keepingSlashes: false)
                 written.append(" \(name)*=UTF-8''\(String(decoding: plain, as: UTF8.self))")

@@ -76,7 +76,7 @@ package struct Headers: Sendable {
     }
 
     /// Returns the value as a string, or `nil` if the header is absent or empty.
-    package func stated(_ name: StaticString) -> String? {
+    package func nonEmptyText(_ name: StaticString) -> String? {
         self.text(name).flatMap { $0.isEmpty ? nil : $0 }
     }
 

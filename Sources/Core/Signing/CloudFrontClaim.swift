@@ -18,7 +18,7 @@ package import Primitives
 /// must preserve the client's `Host`. An edge behind a proxy can't tell whether the client used
 /// HTTPS, so both schemes are accepted; anyone with one URL can derive the other anyway.
 package struct CloudFrontClaim: Equatable, Sendable {
-    private enum Terms: Equatable, Sendable {
+    private enum PolicyForm: Equatable, Sendable {
         case canned(expirySeconds: Int64)
         case custom([UInt8])
     }
@@ -28,7 +28,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
     package let signature: [UInt8]
     /// Whether the URL declares SHA-256 as the signature's hash. A key may also require it.
     package let usesSHA256: Bool
-    private let terms: Terms
+    private let form: PolicyForm
     /// The query without the signature's parameters, or `nil` if nothing remains.
     private let ownQuery: [UInt8]?
 
@@ -110,12 +110,12 @@ package struct CloudFrontClaim: Equatable, Sendable {
         case (let text?, nil):
             guard let policy = Self.decode(text), policy.count <= CloudFrontPolicy.sizeLimitBytes
             else { throw .malformed }
-            self.terms = .custom(policy)
+            self.form = .custom(policy)
         case (nil, let text?):
             guard text.allSatisfy({ (0x30...0x39).contains($0) }),
                 let seconds = Int64(String(decoding: text, as: UTF8.self))
             else { throw .malformed }
-            self.terms = .canned(expirySeconds: seconds)
+            self.form = .canned(expirySeconds: seconds)
         case (nil, nil), (_?, _?): throw .malformed
         }
         self.ownQuery = ownQuery
@@ -138,7 +138,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
 
     /// Returns the texts that may have been signed, most likely first.
     package func signedTexts(for request: CloudFrontRequest) -> [[UInt8]] {
-        switch self.terms {
+        switch self.form {
         case .custom(let text): [text]
         case .canned(let expirySeconds):
             Self.schemes.map { scheme in
@@ -165,7 +165,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
     ///
     /// - Throws: `LinkRefusal.invalidPolicy` if a custom policy is invalid.
     package func policy() throws(LinkRefusal) -> CloudFrontPolicy {
-        switch self.terms {
+        switch self.form {
         case .canned(let expirySeconds): CloudFrontPolicy(cannedUntil: expirySeconds)
         case .custom(let text): try CloudFrontPolicy(text)
         }
@@ -184,7 +184,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
         of request: CloudFrontRequest, by policy: CloudFrontPolicy
     ) -> QueryCoverage {
         guard let query = self.ownQuery else { return .none }
-        if case .canned = self.terms { return .signed }
+        if case .canned = self.form { return .signed }
         let isMatch = Self.schemes.contains { scheme in
             policy.resource?.matches(
                 whole: scheme + request.host + request.rawPath + [UInt8(ascii: "?")] + query)

@@ -69,7 +69,7 @@ package enum Side: Hashable, Sendable {
     package var version: String
     /// The change number, which for a folder covers everything below it.
     package var change: ChangeNumber
-    /// The modification time in nanoseconds, as the writer stated it.
+    /// The modification time in nanoseconds, as the writer declared it.
     package var modified: Int64
     /// The server's time of the last change.
     package var updated: Timestamp

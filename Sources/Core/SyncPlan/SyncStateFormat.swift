@@ -15,7 +15,7 @@ package struct SyncPosition: Equatable, Sendable {
     /// The remote folder's item number, or 0 before it has been listed.
     package var number: UInt64 = 0
     /// The token that changes when the drive is restored from a backup.
-    package var life = ""
+    package var restoreGeneration = ""
     package var cursor = ""
     /// When the remote tree's digest last matched the server's.
     package var digestChecked = Timestamp(milliseconds: 0)
@@ -110,7 +110,8 @@ enum SyncStateFormat {
         let position = header.position
         writer.write(Self.version)
         for text in [
-            position.remotePath, position.user, position.drive, position.life, position.cursor,
+            position.remotePath, position.user, position.drive, position.restoreGeneration,
+            position.cursor,
         ] {
             writer.writeString(text)
         }
@@ -135,7 +136,7 @@ enum SyncStateFormat {
         header.position.remotePath = try reader.readString()
         header.position.user = try reader.readString()
         header.position.drive = try reader.readString()
-        header.position.life = try reader.readString()
+        header.position.restoreGeneration = try reader.readString()
         header.position.cursor = try reader.readString()
         header.position.number = try reader.read()
         header.position.localIdentity = try reader.read()

@@ -20,7 +20,7 @@ package struct LeaseCache<Value: Sendable>: Sendable {
     private struct Entry: Sendable {
         let id: LeaseID
         let value: Value
-        let terms: ContentLease.Reuse
+        let options: ContentLease.Reuse
         let requested: Instant
     }
 
@@ -56,13 +56,13 @@ package struct LeaseCache<Value: Sendable>: Sendable {
         _ key: ReuseKey, client: String, at now: Instant, maxStaleness: Duration
     ) -> Found? {
         guard let entry = self.entries.value(for: key),
-            entry.terms.position.epoch == self.position.epoch,
-            entry.terms.position.sequence >= self.floor,
-            now - entry.requested < entry.terms.lifetime,
-            let confirmed = self.confirmedTime(of: entry.terms.groups),
+            entry.options.position.epoch == self.position.epoch,
+            entry.options.position.sequence >= self.floor,
+            now - entry.requested < entry.options.lifetime,
+            let confirmed = self.confirmedTime(of: entry.options.groups),
             now - confirmed < maxStaleness
         else { return nil }
-        if let network = entry.terms.network, IPAddress(client).map(network.contains) != true {
+        if let network = entry.options.network, IPAddress(client).map(network.contains) != true {
             return nil
         }
         return Found(value: entry.value, requested: entry.requested, confirmed: confirmed)
@@ -73,11 +73,11 @@ package struct LeaseCache<Value: Sendable>: Sendable {
     /// A lease from another epoch is stored too. The gap with which that epoch begins decides
     /// whether it is valid.
     package mutating func insert(
-        _ value: Value, id: LeaseID, _ terms: ContentLease.Reuse, for key: ReuseKey,
+        _ value: Value, id: LeaseID, _ options: ContentLease.Reuse, for key: ReuseKey,
         requested: Instant, sizeBytes: Int
     ) {
-        if terms.position.epoch == self.position.epoch {
-            guard terms.position.sequence >= self.tombstoneFloor, !self.tombstones.contains(id)
+        if options.position.epoch == self.position.epoch {
+            guard options.position.sequence >= self.tombstoneFloor, !self.tombstones.contains(id)
             else { return }
         }
         guard sizeBytes <= self.entries.capacityBytes else { return }
@@ -88,7 +88,7 @@ package struct LeaseCache<Value: Sendable>: Sendable {
             self.keys[evicted.id] = nil
         }
         self.entries.insert(
-            Entry(id: id, value: value, terms: terms, requested: requested), for: key,
+            Entry(id: id, value: value, options: options, requested: requested), for: key,
             sizeBytes: sizeBytes)
         self.keys[id] = key
     }

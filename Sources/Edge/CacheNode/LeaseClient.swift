@@ -41,7 +41,7 @@ final class LeaseClient: Sendable {
     }
 
     /// Sends a client's request to the edge. If the answer is a lease, it is cached with the bytes
-    /// that came with it, as far as its terms allow.
+    /// that came with it, as far as its conditions allow.
     ///
     /// - Parameter isAbandoned: Polled during the wait, which also ends if the node is cut off.
     /// - Throws: 503 if no answer arrives, or 400 if the request can't be passed on.

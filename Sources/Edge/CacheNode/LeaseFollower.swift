@@ -116,7 +116,7 @@ final class LeaseFollower: Sendable {
 
     /// Keeps a lease if it is reusable.
     func insert(_ lease: ContentLease, for key: ReuseKey, requested: Instant) {
-        guard let terms = lease.reuse else { return }
+        guard let options = lease.reuse else { return }
         let contentBytes =
             switch lease.content {
             case .inline(let bytes): bytes.count
@@ -126,7 +126,7 @@ final class LeaseFollower: Sendable {
         let key = key.detached
         self.state.withLock {
             $0.cache.insert(
-                lease, id: lease.id, terms, for: key, requested: requested, sizeBytes: sizeBytes)
+                lease, id: lease.id, options, for: key, requested: requested, sizeBytes: sizeBytes)
         }
     }
 

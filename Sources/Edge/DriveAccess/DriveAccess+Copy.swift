@@ -124,10 +124,10 @@ extension DriveAccess {
     }
 
     private func source(of copy: Copy) async throws -> LocatedItem {
-        let place = try await self.drive(copy.sourceDrive, for: copy.subject)
-            .find(copy.source).place
-        guard place.isPresent else { throw DriveRefusal.noSuchItem }
-        return place
+        let item = try await self.drive(copy.sourceDrive, for: copy.subject)
+            .find(copy.source).located
+        guard item.isPresent else { throw DriveRefusal.noSuchItem }
+        return item
     }
 
     private func finish(
@@ -185,7 +185,7 @@ extension DriveAccess {
     ) async throws -> LocatedItem {
         var upload = upload
         upload.attributes = object.head.attributes
-        upload.stated.sizeBytes = object.head.size
+        upload.declared.sizeBytes = object.head.size
         let body = ObjectBody(
             try await self.objects.read(
                 object, in: drive, on: loop, deadline: self.stepDeadline))

@@ -14,7 +14,7 @@ extension DriveAccess {
         package var lifetimeSeconds: UInt32?
         /// The link's password, or `nil` if it needs none.
         package var password: String?
-        package var terms = DriveLinkTerms()
+        package var options = ShareLinkOptions()
 
         package init() {}
     }
@@ -100,12 +100,12 @@ extension DriveAccess {
             }
             var subject = Subject(link.creator)
             subject.teams = creator.teams
-            let place = try await self.find(
+            let located = try await self.find(
                 ItemPath(from: link.item.number), in: link.item.drive, for: subject,
                 deadline: deadline
-            ).place
-            guard place.role >= .manager else { return .creatorLostRole }
-            return place.isPresent ? .active(creator: subject) : .itemDeleted
+            ).located
+            guard located.role >= .manager else { return .creatorLostRole }
+            return located.isPresent ? .active(creator: subject) : .itemDeleted
         } catch is DriveRefusal {
             return .creatorLostRole
         }
@@ -115,6 +115,6 @@ extension DriveAccess {
 extension DriveLink {
     /// Whether the link has reached its download limit.
     package var isUsedUp: Bool {
-        self.terms.maxDownloads.map { self.downloads.count >= $0 } ?? false
+        self.options.maxDownloads.map { self.downloads.count >= $0 } ?? false
     }
 }

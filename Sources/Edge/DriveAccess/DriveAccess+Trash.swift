@@ -12,7 +12,7 @@ extension DriveAccess {
     /// - Returns: A result for each item, in the given order. An item that is already present
     ///   counts as restored.
     package func restore(
-        _ items: [(place: LocatedItem, drive: BucketName)], by subject: Subject
+        _ items: [(located: LocatedItem, drive: BucketName)], by subject: Subject
     ) async -> [Result<LocatedItem, any Error>] {
         struct Name: Hashable {
             let folder: DriveItem
@@ -21,19 +21,19 @@ extension DriveAccess {
         var names: Set<Name> = []
         var rounds: [Int: [Int]] = [:]
         let latestFirst = items.indices.sorted {
-            items[$0].place.item.revision > items[$1].place.item.revision
+            items[$0].located.item.revision > items[$1].located.item.revision
         }
         for index in latestFirst {
-            let (place, drive) = items[index]
-            let folder = DriveItem(place.item.folder, in: drive)
-            let isLatest = names.insert(Name(folder: folder, key: place.item.name.key)).inserted
-            rounds[2 * place.folders.count + (isLatest ? 0 : 1), default: []].append(index)
+            let (located, drive) = items[index]
+            let folder = DriveItem(located.item.folder, in: drive)
+            let isLatest = names.insert(Name(folder: folder, key: located.item.name.key)).inserted
+            rounds[2 * located.folders.count + (isLatest ? 0 : 1), default: []].append(index)
         }
-        var results = items.map { Result<LocatedItem, any Error>.success($0.place) }
+        var results = items.map { Result<LocatedItem, any Error>.success($0.located) }
         for (_, round) in rounds.sorted(by: { $0.key < $1.key }) {
             let restored = await Self.concurrently(round) { index in
                 try await self.drive(items[index].drive, for: subject)
-                    .restoreUnlessPresent(items[index].place.item.number)
+                    .restoreUnlessPresent(items[index].located.item.number)
             }
             for (index, result) in zip(round, restored) { results[index] = result }
         }
@@ -50,7 +50,7 @@ extension DriveHandle {
     /// - Throws: `DriveRefusal.noSuchItem` if the item isn't in the trash.
     package func restore(_ item: ItemNumber) async throws -> LocatedItem {
         let found = try await self.find(ItemPath(from: item))
-        guard !found.place.isPresent else { throw DriveRefusal.noSuchItem }
+        guard !found.located.isPresent else { throw DriveRefusal.noSuchItem }
         // All attempts share one deadline.
         let deadline = self.deadline()
         let drive = self.access.drive(self.name, for: self.subject, deadline: deadline)
@@ -60,7 +60,7 @@ extension DriveHandle {
                 break
             }
             do {
-                return try await drive.restore(found.place, as: name)
+                return try await drive.restore(found.located, as: name)
             } catch DriveRefusal.changed {
                 // A concurrent request has restored it.
                 throw DriveRefusal.noSuchItem
@@ -76,8 +76,8 @@ extension DriveHandle {
             guard error as? DriveRefusal == .noSuchItem else { throw error }
             // It was restored with its folder, or by a request whose response was lost.
             let found = try await self.find(ItemPath(from: item))
-            guard found.place.isPresent else { throw error }
-            return found.place
+            guard found.located.isPresent else { throw error }
+            return found.located
         }
     }
 }

@@ -160,11 +160,11 @@ package final class DriveAccess: Sendable {
         package var path: ItemPath
         package var drive: BucketName
         package var subject: Subject
-        package var stated = DeclaredBody()
+        package var declared = DeclaredBody()
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
-        /// See `PutOptions.statedChunks`.
-        var statedChunks: [DeclaredChunk] = []
+        /// See `PutOptions.declaredChunks`.
+        var declaredChunks: [DeclaredChunk] = []
         var missingFolders = MissingFolders.refused
         package var createsParents: Bool {
             get { self.missingFolders != .refused }
@@ -188,10 +188,10 @@ package final class DriveAccess: Sendable {
         _ source: any BodySource, _ upload: Upload, on loop: any EventLoop, deadline: Instant
     ) async throws -> LocatedItem {
         guard upload.attributes.fitsDrive else { throw DriveRefusal.mediaTypeTooLong }
-        try self.objects.bodies.checkSize(upload.stated)
+        try self.objects.bodies.checkSize(upload.declared)
         let bucket = try await self.open(upload.drive, deadline: deadline)
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
-        let size = upload.stated.sizeBytes
+        let size = upload.declared.sizeBytes
         let isInline = size.map { $0 <= self.objects.bodies.inlineBytes } ?? false
         let isTrusted = isOwn && size ?? 0 <= Self.largeFileBytes
         // An old version doesn't count against the quota for files.
@@ -206,9 +206,9 @@ package final class DriveAccess: Sendable {
             outcome = try await self.store(source, upload, in: bucket, on: loop, deadline: deadline)
         } catch AccessError.quotaExceeded { throw DriveRefusal.quotaExceeded }
         switch outcome {
-        case .itemChanged(let place):
-            self.newFiles.add(place.item, in: upload.drive)
-            return place.maskingName(as: upload.path.names.last)
+        case .itemChanged(let located):
+            self.newFiles.add(located.item, in: upload.drive)
+            return located.maskingName(as: upload.path.names.last)
         case .driveRefused(let refusal): throw refusal
         case .bucketReplaced: throw self.objects.buckets.bucketReplaced(bucket)
         case .chunkMarkedForDeletion: throw self.objects.bodies.lateCommit()
@@ -219,9 +219,9 @@ package final class DriveAccess: Sendable {
     func commit<C: Command>(
         _ command: C, in drive: BucketName, deadline: Instant
     ) async throws -> LocatedItem where C.Outcome == DriveOutcome {
-        let place = try await self.change(command, deadline: deadline)
-        self.newFiles.add(place.item, in: drive)
-        return place
+        let located = try await self.change(command, deadline: deadline)
+        self.newFiles.add(located.item, in: drive)
+        return located
     }
 
     /// Returns a drive's bucket, with its key.
@@ -238,7 +238,8 @@ package final class DriveAccess: Sendable {
     /// faster than the check. So do all inline files, which reach no store before the commit.
     func preflight(for upload: Upload, deadline: Instant) async throws {
         var query = UploadPreflightQuery(
-            for: upload.stated.sizeBytes ?? 0, at: upload.path, in: upload.drive, by: upload.subject
+            for: upload.declared.sizeBytes ?? 0, at: upload.path, in: upload.drive,
+            by: upload.subject
         )
         query.now = self.clusterTime
         query.precondition = upload.precondition
@@ -259,7 +260,7 @@ package final class DriveAccess: Sendable {
 
     /// Returns the size at which to cut off a body without a length, which no preflight can judge.
     func quotaBytes(for upload: Upload, deadline: Instant) async throws -> UInt64 {
-        guard upload.stated.sizeBytes == nil,
+        guard upload.declared.sizeBytes == nil,
             let free = try await self.freeBytes(in: upload.drive, deadline: deadline)
         else { return .max }
         let query = ItemQuery(upload.path, in: upload.drive, for: upload.subject)
@@ -272,7 +273,7 @@ package final class DriveAccess: Sendable {
 
     /// Stores a file's content, without committing it to the tree.
     func write(
-        _ source: any BodySource, _ stated: DeclaredBody, _ attributes: ObjectAttributes,
+        _ source: any BodySource, _ declared: DeclaredBody, _ attributes: ObjectAttributes,
         _ details: FileDetails, in bucket: OpenBucket, chunks: [DeclaredChunk] = [],
         quotaBytes: UInt64 = .max,
         on loop: any EventLoop, deadline: Instant
@@ -280,7 +281,7 @@ package final class DriveAccess: Sendable {
         let destination = BodyDestination(
             key: OpenFileUpload.key, bucket: bucket, chunks: chunks, quotaBytes: quotaBytes)
         let body = try await self.objects.bodies.write(
-            source, stated, for: destination, on: loop, deadline: deadline)
+            source, declared, for: destination, on: loop, deadline: deadline)
         return (NewFile(body, attributes: attributes, details: details), body)
     }
 
@@ -291,8 +292,8 @@ package final class DriveAccess: Sendable {
         let bodies = self.objects.bodies
         let sender = LiveSubject(upload.subject, self)
         let (file, body) = try await self.write(
-            source, upload.stated, upload.attributes, upload.details, in: bucket,
-            chunks: upload.statedChunks,
+            source, upload.declared, upload.attributes, upload.details, in: bucket,
+            chunks: upload.declaredChunks,
             quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline), on: loop,
             deadline: deadline)
         let subject = try await sender.current(deadline: body.commitDeadline)
@@ -365,7 +366,7 @@ package final class DriveAccess: Sendable {
         let drives = self.withoutLease
         self.objects.metadata.lease?.require(.credential) { deadline in
             let current = try await drives.link(secret, address: "", deadline: deadline)?.link
-            return current?.terms.role == link.terms.role
+            return current?.options.role == link.options.role
                 && (current?.password == nil || current?.password == link.password)
         }
     }

@@ -90,7 +90,7 @@ extension DriveHandle {
         var create = CreateDriveLink(
             token, to: path, in: self.name, by: self.subject,
             label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
-        create.terms = link.terms
+        create.options = link.options
         create.title = link.title
         create.encryptedSecret = AES256GCM.seal(
             Array(secret.text.utf8), key: Self.key(of: token, in: drive), nonce: Self.secretNonce)

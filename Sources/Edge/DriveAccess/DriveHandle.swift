@@ -183,11 +183,11 @@ package struct DriveHandle {
 
     /// Restores a deleted item to its former folder, or to the nearest ancestor that still exists.
     /// A user who sees nothing above a shared folder restores to that folder.
-    package func restore(_ place: LocatedItem, as name: ItemName) async throws -> LocatedItem {
-        let folder = place.folders.prefix { $0.isPresent }.last?.number ?? place.top
-        // Someone else may have restored and moved it since `place` was read.
+    package func restore(_ located: LocatedItem, as name: ItemName) async throws -> LocatedItem {
+        let folder = located.folders.prefix { $0.isPresent }.last?.number ?? located.top
+        // Someone else may have restored and moved it since `located` was read.
         return try await self.move(
-            ItemPath(from: place.item.number), to: ItemPath(from: folder, [name]),
+            ItemPath(from: located.item.number), to: ItemPath(from: folder, [name]),
             precondition: .absent)
     }
 

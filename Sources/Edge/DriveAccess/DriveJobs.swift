@@ -55,7 +55,7 @@ package struct DriveJobs: Sendable {
         let record = JobRecord(job, self.drives, self.subject.scope == nil ? .whenLong : .never)
         let result = try await self.finish(record).get()
         return try await self.drives.drive(targetDrive, for: self.current())
-            .find(ItemPath(from: result)).place
+            .find(ItemPath(from: result)).located
     }
 
     private func prepare(
@@ -73,7 +73,7 @@ package struct DriveJobs: Sendable {
             ? try await self.leased.drive(targetDrive, for: self.subject)
                 .createFolder(above, createsParents: true)
             : try await self.drives.drive(targetDrive, for: self.subject)
-                .find(above).place
+                .find(above).located
         guard folder.item.isFolder else { throw DriveRefusal.wrongKind }
         guard folder.role >= .editor else { throw DriveRefusal.forbidden }
         if drive == targetDrive,

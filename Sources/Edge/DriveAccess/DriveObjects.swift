@@ -96,7 +96,7 @@ package struct DriveObjects: ObjectStore {
     ) async throws -> StoredObject {
         try Self.check(options.attributes)
         return try await self.withDrive(bucket, deadline) { drive in
-            if key.isFolder, options.stated.sizeBytes == 0 {
+            if key.isFolder, options.declared.sizeBytes == 0 {
                 let folder = try await drive.createFolder(key.path(), createsParents: true)
                 try await self.matchSpelling(folder, as: key, in: drive)
                 return StoredObject(
@@ -106,19 +106,19 @@ package struct DriveObjects: ObjectStore {
             }
             var upload = DriveAccess.Upload(
                 to: try key.newFilePath(), in: bucket, by: drive.subject)
-            upload.stated = options.stated
-            upload.statedChunks = options.statedChunks
+            upload.declared = options.declared
+            upload.declaredChunks = options.declaredChunks
             upload.attributes = options.attributes
             upload.details.read(options.attributes.metadata)
             upload.missingFolders = .implicit
             upload.precondition = options.precondition.onItem
-            let place = try await self.drives.store(source, upload, on: loop, deadline: deadline)
-            let file = try await self.object(stored: place, as: key, in: drive)
+            let located = try await self.drives.store(source, upload, on: loop, deadline: deadline)
+            let file = try await self.object(stored: located, as: key, in: drive)
             self.objects.counters.writes.objectsPut.add()
             self.objects.counters.writes.bytesPut.add(file.sizeBytes)
             return StoredObject(
                 version: file.version, modified: file.modified, etag: file.etag,
-                sha256: place.item.file?.head.sha256 ?? [], checksums: file.checksums,
+                sha256: located.item.file?.head.sha256 ?? [], checksums: file.checksums,
                 sizeBytes: file.sizeBytes)
         }
     }
@@ -147,13 +147,13 @@ package struct DriveObjects: ObjectStore {
         try await self.withDrive(bucket, deadline) { drive in
             for _ in 0..<Self.maxDeleteAttempts {
                 do {
-                    let place = try await drive.find(key: key).place
-                    guard place.isSpelled(as: try key.path()) else { return .gone }
+                    let located = try await drive.find(key: key).located
+                    guard located.isSpelled(as: try key.path()) else { return .gone }
                     let delete = DeleteItem(
-                        ItemPath(from: place.item.number), in: bucket, by: drive.subject,
+                        ItemPath(from: located.item.number), in: bucket, by: drive.subject,
                         prunesImplicitParents: true, expected: key.isFolder ? .emptyFolder : .file,
                         precondition: precondition == .none
-                            ? .revision(place.item.revision) : .content(precondition))
+                            ? .revision(located.item.revision) : .content(precondition))
                     _ = try await drive.change(delete)
                     return .gone
                 } catch DriveRefusal.noSuchItem {
@@ -196,8 +196,8 @@ package struct DriveObjects: ObjectStore {
         return try await self.withDrive(object.bucket, deadline) { drive in
             let free = try await self.drives.freeBytes(in: drive.name, deadline: deadline)
             return try await self.objects.putPart(
-                number, of: id, of: object.key, in: drive.name, source, stated: options.stated,
-                chunks: options.statedChunks, freeBytes: free, on: loop, deadline: deadline)
+                number, of: id, of: object.key, in: drive.name, source, declared: options.declared,
+                chunks: options.declaredChunks, freeBytes: free, on: loop, deadline: deadline)
         }
     }
 
@@ -228,8 +228,8 @@ package struct DriveObjects: ObjectStore {
                 file, content, to: try complete.key.newFilePath(), in: drive.name,
                 by: drive.subject,
                 missingFolders: .implicit, precondition: complete.precondition.onItem)
-            let place = try await self.drives.commit(put, in: drive.name, deadline: deadline)
-            return try await self.object(stored: place, as: complete.key, in: drive)
+            let item = try await self.drives.commit(put, in: drive.name, deadline: deadline)
+            return try await self.object(stored: item, as: complete.key, in: drive)
         }
     }
 
@@ -237,10 +237,10 @@ package struct DriveObjects: ObjectStore {
 
     /// Describes a stored file, after making its path match the spelling of `key`.
     private func object(
-        stored place: LocatedItem, as key: ObjectKey, in drive: DriveHandle
+        stored located: LocatedItem, as key: ObjectKey, in drive: DriveHandle
     ) async throws -> CompletedObject {
-        guard let head = place.item.file?.head else { throw DriveRefusal.wrongKind }
-        try await self.matchSpelling(place, as: key, in: drive)
+        guard let head = located.item.file?.head else { throw DriveRefusal.wrongKind }
+        try await self.matchSpelling(located, as: key, in: drive)
         return CompletedObject(
             version: head.version, modified: head.modified, etag: head.etag,
             checksums: head.checksums, sizeBytes: head.size)
@@ -252,16 +252,16 @@ package struct DriveObjects: ObjectStore {
     /// in S3. The last writer's spelling wins, so that the client finds its key in the next
     /// listing.
     private func matchSpelling(
-        _ place: LocatedItem, as key: ObjectKey, in drive: DriveHandle
+        _ located: LocatedItem, as key: ObjectKey, in drive: DriveHandle
     ) async throws {
         let path = try key.path()
-        guard !place.isSpelled(as: path) else { return }
+        guard !located.isSpelled(as: path) else { return }
         // Receiving the body took its own time.
         let drive = self.drives.drive(
             drive.name, for: drive.subject, deadline: self.objects.callDeadline)
         var folder = ItemNumber.root
         do {
-            for (item, name) in zip(place.steps, path.names) {
+            for (item, name) in zip(located.steps, path.names) {
                 if item.name.utf8 != name.utf8 {
                     try await drive.move(
                         ItemPath(from: item.number), to: ItemPath(from: folder, [name]))
@@ -281,8 +281,8 @@ extension DriveHandle {
         let found = try await self.find(path, withBytes: withBytes)
         // The spelling must match. A client that finds a file under a second key takes it for
         // another file, and deletes the first.
-        guard found.place.isPresent, found.item.hasKey(ofFolder: key.isFolder),
-            key.isFolder || found.place.isSpelled(as: path)
+        guard found.located.isPresent, found.item.hasKey(ofFolder: key.isFolder),
+            key.isFolder || found.located.isSpelled(as: path)
         else { throw DriveRefusal.noSuchItem }
         return found
     }

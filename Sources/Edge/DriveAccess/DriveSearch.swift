@@ -27,7 +27,7 @@ package struct DriveSearch: Sendable {
 
     private let drives: DriveAccess
     private let subject: Subject
-    private let terms: SearchTerms
+    private let options: SearchOptions
     /// How long a page waits for a drive's index to be built.
     package var indexingTimeout: Duration = .seconds(2)
     /// The position of the previous page's last result.
@@ -35,8 +35,8 @@ package struct DriveSearch: Sendable {
     /// At most `CatalogLimits.listPage`.
     package var limit = CatalogLimits.listPage
 
-    package init(_ terms: SearchTerms, for subject: Subject, _ drives: DriveAccess) {
-        self.terms = terms
+    package init(_ options: SearchOptions, for subject: Subject, _ drives: DriveAccess) {
+        self.options = options
         self.subject = subject
         self.drives = drives
     }
@@ -109,7 +109,7 @@ package struct DriveSearch: Sendable {
     }
 
     private func query(below tops: [ItemNumber], in drive: BucketName) -> SearchQuery {
-        var query = SearchQuery(self.terms, below: tops, in: drive, for: self.subject)
+        var query = SearchQuery(self.options, below: tops, in: drive, for: self.subject)
         (query.after, query.limit) = (self.after, self.limit)
         return query
     }

@@ -92,9 +92,9 @@ import Primitives
     /// Returns an item unless it is missing or in the trash, even if the user can no longer see it.
     private func item(_ path: ItemPath, in drive: BucketName) async throws -> Item? {
         do {
-            let place = try await self.drives.drive(drive, for: self.owner(of: drive))
-                .find(path).place
-            return place.isPresent ? place.item : nil
+            let located = try await self.drives.drive(drive, for: self.owner(of: drive))
+                .find(path).located
+            return located.isPresent ? located.item : nil
         } catch is DriveRefusal {
             return nil
         }

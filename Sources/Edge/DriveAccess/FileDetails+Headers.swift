@@ -68,7 +68,7 @@ extension ItemName {
     ///
     /// - Parameter attributes: The uploader's attributes, used if the name implies no type.
     package func mediaType(with attributes: ObjectAttributes?) -> String {
-        MediaTypes.system.type(ofFileNamed: self.description, stated: attributes?.contentType)
+        MediaTypes.system.type(ofFileNamed: self.description, declared: attributes?.contentType)
             ?? MediaTypes.unknown
     }
 }

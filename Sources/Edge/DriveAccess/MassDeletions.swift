@@ -78,9 +78,9 @@ extension DriveHandle {
     package func massDeletions() async throws -> [MassDeletion] {
         let use = try await self.usage()
         let trash = try await self.trash(since: self.access.environment.wallClock + Self.lookBack)
-        let entries = trash.compactMap { place -> MassDeletion.Entry? in
-            guard case .deleted(let time, let user) = place.item.state else { return nil }
-            return MassDeletion.Entry(at: time, items: place.item.count, by: user)
+        let entries = trash.compactMap { located -> MassDeletion.Entry? in
+            guard case .deleted(let time, let user) = located.item.state else { return nil }
+            return MassDeletion.Entry(at: time, items: located.item.count, by: user)
         }
         // The root folder doesn't count.
         return MassDeletion.find(in: entries, present: use.root.count - 1)

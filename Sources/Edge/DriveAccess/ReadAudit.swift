@@ -60,7 +60,7 @@ package final class ReadAudit: Sendable {
             help: "Audit entries for reads that were dropped, or whose commit was not confirmed.")
     }
 
-    /// Returns an entry's address for a client whose address a cache node has stated.
+    /// Returns an entry's address for a client whose address a cache node has declared.
     package static func address(_ client: String, via node: String) -> String {
         "\(client) \(Self.relayMark) \(node)"
     }

@@ -86,19 +86,19 @@ package struct UserDrives: Sendable {
     }
 
     /// Looks up items, omitting those that are deleted or that the subject can't see.
-    package func places(of items: [DriveItem]) async throws -> [DriveItem: LocatedItem] {
+    package func locatedItems(of items: [DriveItem]) async throws -> [DriveItem: LocatedItem] {
         var known: Set<DriveItem> = []
         let wanted = items.filter { known.insert($0).inserted }
-        var places: [DriveItem: LocatedItem] = [:]
+        var locatedItems: [DriveItem: LocatedItem] = [:]
         let answers = await self.find(wanted)
         for (item, answer) in zip(wanted, answers) {
             switch answer {
-            case .success(let place): if place.isPresent { places[item] = place }
+            case .success(let located): if located.isPresent { locatedItems[item] = located }
             case .failure(is DriveRefusal): continue
             case .failure(let error): throw error
             }
         }
-        return places
+        return locatedItems
     }
 
     /// Looks up items, including deleted ones. Returns a result for each, in the given order.
@@ -107,7 +107,7 @@ package struct UserDrives: Sendable {
             try await self.access.find(
                 ItemPath(from: item.number), in: item.drive, for: self.subject,
                 deadline: self.deadline
-            ).place
+            ).located
         }
     }
 }

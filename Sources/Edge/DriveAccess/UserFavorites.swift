@@ -18,7 +18,7 @@ package struct UserFavorites: Sendable {
     }
 
     /// Looks up each favorite. A result is a refusal if the user can no longer see the item.
-    package func places() async throws -> [(DriveItem, Result<LocatedItem, any Error>)] {
+    package func locatedItems() async throws -> [(DriveItem, Result<LocatedItem, any Error>)] {
         let items = try await self.items()
         var user = self.user
         user.deadline = min(user.deadline, user.access.environment.now + DriveSearch.groupTimeout)
@@ -30,8 +30,8 @@ package struct UserFavorites: Sendable {
     /// - Returns: `false` if it is still full.
     package func add(_ item: DriveItem) async throws -> Bool {
         if try await self.change(adding: item, removing: []) { return true }
-        let lost = try await self.places().compactMap { item, place -> DriveItem? in
-            if case .failure(is DriveRefusal) = place { item } else { nil }
+        let lost = try await self.locatedItems().compactMap { item, located -> DriveItem? in
+            if case .failure(is DriveRefusal) = located { item } else { nil }
         }
         return try await self.change(adding: item, removing: lost)
     }

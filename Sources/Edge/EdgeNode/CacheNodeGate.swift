@@ -56,8 +56,8 @@ struct CacheNodeGate: HTTPResponder {
     private static func resolve(_ received: HTTPRequest) -> HTTPRequest? {
         let headers = received.head.headers
         var request = received
-        if let stated = headers.text("holdfast-client") {
-            guard let address = IPAddress(stated) else { return nil }
+        if let declared = headers.text("holdfast-client") {
+            guard let address = IPAddress(declared) else { return nil }
             request.clientAddress = address.canonicalText
         }
         request.isSecure = headers.text("holdfast-scheme") == "https"

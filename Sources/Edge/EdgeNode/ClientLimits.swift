@@ -74,7 +74,7 @@ final class ClientLimits: Sendable {
         }
         if mustStartReporting { self.cluster.loop.spawn { await self.sendReports() } }
         if limitsBytes {
-            exchange.pace = { [weak self] count in self?.moved(count, by: clients) }
+            exchange.rateLimit = { [weak self] count in self?.moved(count, by: clients) }
         }
         return wait
     }

@@ -100,9 +100,9 @@ struct FilesRequest: DriveRequest {
 
     /// Looks up an item, and throws 404 if it is in the trash.
     func findPresent(_ file: FileReference) async throws -> LocatedItem {
-        let place = try await self.find(file).place
-        guard place.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
-        return place
+        let item = try await self.find(file).located
+        guard item.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
+        return item
     }
 
     // MARK: Caller and parameters
@@ -134,9 +134,10 @@ struct FilesRequest: DriveRequest {
     }
 
     /// Returns the path and query of a signed URL for each target, which acts as the caller.
-    func sign(_ targets: [DriveURLs.Target], _ terms: DriveURLs.Terms) async throws -> [String] {
+    func sign(_ targets: [DriveURLs.Target], _ options: DriveURLs.Options) async throws -> [String]
+    {
         guard let signedIn else { throw Refusal.notSignedIn }
-        return try await self.urls.sign(targets, terms, for: signedIn, deadline: self.deadline)
+        return try await self.urls.sign(targets, options, for: signedIn, deadline: self.deadline)
     }
 
     /// The accounts, for one operation that starts now on behalf of the caller.

@@ -47,7 +47,7 @@ package final class APIExchange {
 
     /// Called with the number of body bytes transferred, and returns how long to pause. It is `nil`
     /// if there is no bandwidth limit.
-    package var pace: ((Int) -> Duration?)?
+    package var rateLimit: ((Int) -> Duration?)?
 
     /// Called before a response with stored bytes begins. Returns a refusal to prevent it.
     package var admitDownload: ((PlannedDownload) async -> Refusal?)?
@@ -157,7 +157,7 @@ package final class APIExchange {
     // MARK: Request body
 
     /// Makes `ExchangeBody` decode a body that has a `Content-Encoding`. From then on,
-    /// `head.contentLength` is its decoded length, if the client has stated one.
+    /// `head.contentLength` is its decoded length, if the client has declared one.
     ///
     /// - Throws: 415 with the codings to use instead (RFC 9110 §12.5.3), or 400 for a bad
     ///   length.
@@ -401,7 +401,7 @@ package final class APIExchange {
 
     /// Counts bytes against the client's bandwidth limit.
     package func moved(_ count: Int) async {
-        guard let pause = self.pace?(count) else { return }
+        guard let pause = self.rateLimit?(count) else { return }
         do { try await self.loop.sleep(for: pause) } catch {
             // The connection is closing anyway.
         }

@@ -3,12 +3,12 @@ import HTTPSyntax
 import IORuntime
 import ObjectAccess
 
-/// Decodes a request body that has `Content-Encoding: zstd`, up to its stated length.
+/// Decodes a request body that has `Content-Encoding: zstd`, up to its declared length.
 final class CompressedBody {
     /// The most that is read or decoded before other tasks of the loop get their turn.
     private static let stepBytes = 256 << 10
 
-    /// The length after decoding, or `nil` if the client hasn't stated it.
+    /// The length after decoding, or `nil` if the client hasn't declared it.
     let lengthBytes: UInt64?
     private let budget: CompressionBudget
     private let decoder = ZstdDecoder()
@@ -19,7 +19,7 @@ final class CompressedBody {
 
     /// Returns `nil` if the edge is decoding too many bodies.
     ///
-    /// - Throws: 400 if the stated length is malformed or too large.
+    /// - Throws: 400 if the declared length is malformed or too large.
     init?(_ head: RequestHead, _ budget: CompressionBudget) throws {
         let text = head.headers.text(ContentCoding.decodedLengthHeader)
         let length = text.flatMap { UInt64($0) }

@@ -15,13 +15,13 @@ package enum FileResponse {
     /// - Parameters:
     ///   - isDownload: Whether to send the file as an attachment.
     ///   - mayCompress: Whether to honor `Accept-Encoding`.
-    ///   - stated: The `Last-Modified` to send, or `nil` for the file's own.
+    ///   - declared: The `Last-Modified` to send, or `nil` for the file's own.
     ///   - etag: The ETag to send, or `nil` for `Item.etag`.
     /// - Throws: 404 if the item has no content, and whatever `ObjectResponse` throws.
     package static func serve(
         _ found: FoundItem, in drive: BucketName, for subject: Subject, of drives: DriveAccess,
         to exchange: APIExchange, isDownload: Bool = false, mayCompress: Bool = false,
-        modified stated: Timestamp? = nil, etag: String? = nil
+        modified declared: Timestamp? = nil, etag: String? = nil
     ) async throws {
         let audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
         audit(exchange.auditAddress(exchange.clientAddress), 1, exchange.loop)
@@ -46,7 +46,7 @@ package enum FileResponse {
             head = head.with(latest.details)
             // This must match WebDAV listings (RFC 4918 §15.7). Sync clients set it on the local
             // file.
-            modified = stated ?? found.item.modified
+            modified = declared ?? found.item.modified
             response.changed = found.item.updated
         }
         // A file's own lifetime mustn't let shared caches keep what needs a session or a password.

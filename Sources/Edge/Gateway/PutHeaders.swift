@@ -12,12 +12,12 @@ extension PutOptions {
         self.init()
         self.attributes = try ObjectAttributes(head.headers)
         self.precondition = try ObjectPrecondition(head.headers)
-        self.stated.sizeBytes = head.contentLength
+        self.declared.sizeBytes = head.contentLength
         if let text = head.headers.text("content-md5") {
             guard let digest = Base64.decode(text), digest.count == 16 else {
                 throw Refusal(.invalidDigest)
             }
-            self.stated.md5 = digest
+            self.declared.md5 = digest
         }
     }
 }

@@ -85,7 +85,7 @@ extension Refusal {
             case .lastAdministrator: make(.conflict, "last-administrator")
             case .tooManyMembers, .tooManyKeys: make(.conflict, "too-many")
             case .wrongCode: make(.badRequest, "wrong-code", field: "code")
-            case .heirIsSame: make(.badRequest, "invalid", field: "heir")
+            case .newOwnerIsSame: make(.badRequest, "invalid", field: "new_owner")
             case .badPassword: make(.badRequest, "invalid", field: "password")
             case .invitationExpired: make(.gone, "invitation-expired")
             case .masterKeyRotating: Refusal(.unavailable, error.description)

@@ -12,7 +12,7 @@ extension AccessError: CustomStringConvertible {
         case .forbidden: "permission denied"
         case .upgradeRequired(let version): "this needs cluster version \(version)"
         case .bodyMismatch(let digest): "the body does not match its \(digest.rawValue)"
-        case .bodyIncomplete: "the body does not match its stated length"
+        case .bodyIncomplete: "the body does not match its declared length"
         case .bodyTooLarge(let limit): "the body exceeds the limit of \(limit) bytes"
         case .unavailable(let reason): "unavailable: \(reason)"
         case .diskFull(let reason): "out of disk space: \(reason)"

@@ -17,9 +17,9 @@ package enum AccessError: Error, Equatable, Sendable {
     case preconditionFailed
     /// The caller lacks permission, or its access was revoked.
     case forbidden
-    /// The body does not match a digest that the client stated.
+    /// The body does not match a digest that the client declared.
     case bodyMismatch(DeclaredDigest)
-    /// The body is shorter or longer than the client stated.
+    /// The body is shorter or longer than the client declared.
     case bodyIncomplete
     case bodyTooLarge(limitBytes: UInt64)
     /// Too few stores are reachable, or a group has no leader. Nothing was committed, and the
@@ -57,7 +57,7 @@ package enum DeclaredDigest: String, Equatable, Sendable {
     case md5 = "MD5"
     case crc32 = "CRC-32"
     case crc32c = "CRC-32C"
-    /// The SHA-256 of one of the stated chunks.
+    /// The SHA-256 of one of the declared chunks.
     case chunk = "chunk hashes"
 }
 

@@ -127,7 +127,7 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     /// How long stored chunks wait for their row to fill before a partial row is committed.
     package var rowTimeout: Duration = .seconds(600)
     /// How long a stored chunk may stay uncommitted before its upload fails. It must be shorter
-    /// than `JanitorSettings.orphanGrace`, after which stores delete such chunks.
+    /// than `MaintenanceSettings.orphanGrace`, after which stores delete such chunks.
     package var uploadLifetime: Duration = .seconds(5 * 3_600)
     /// How long buckets are cached, and so how stale their permissions can be.
     package var bucketLifetime: Duration = .seconds(1)

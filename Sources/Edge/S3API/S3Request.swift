@@ -39,7 +39,8 @@ package struct S3Request {
     ) async throws {
         try await self.authority.authorize(
             self.requester.principal, to: action, resource, for: self.exchange)
-        guard let expected = self.headers.stated(expectation), expected != self.owner.text else {
+        guard let expected = self.headers.nonEmptyText(expectation), expected != self.owner.text
+        else {
             return
         }
         throw S3Refusal(.accessDenied, "The bucket does not belong to \(expected)")

@@ -36,13 +36,13 @@ package struct ClientQuirks {
     ///
     /// Most clients treat `a` and `A` as different files. They would mistake one for a copy of the
     /// other, and delete it.
-    package func matches(_ place: LocatedItem, by path: ItemPath) -> Bool {
-        self.isCaseInsensitive || place.isNamed(as: path)
+    package func matches(_ item: LocatedItem, by path: ItemPath) -> Bool {
+        self.isCaseInsensitive || item.isNamed(as: path)
     }
 
     /// Returns whether the client may delete the item through this spelling of its path.
-    func mayDelete(_ place: LocatedItem, by path: ItemPath) -> Bool {
-        self.isCaseInsensitive || place.isSpelled(as: path)
+    func mayDelete(_ item: LocatedItem, by path: ItemPath) -> Bool {
+        self.isCaseInsensitive || item.isSpelled(as: path)
     }
 
     /// Clamps a modification time. Desktop clients reject files from before 1970 or after 2106.
@@ -105,7 +105,7 @@ extension DAVRequest {
         guard quirks.isDesktopSync, !item.names.isEmpty else { return }
         let path = ItemPath(from: item.start, item.names.dropLast())
         guard let folder = try await self.find(path, in: drive),
-            quirks.matches(folder.place, by: path)
+            quirks.matches(folder.located, by: path)
         else { throw DAVProblem.moved }
     }
 

@@ -109,7 +109,7 @@ package struct DAVRequest: DriveRequest {
     ) async throws -> FoundItem? {
         do {
             let found = try await self.drive(drive).find(path, withBytes: withBytes)
-            return found.place.isPresent ? found : nil
+            return found.located.isPresent ? found : nil
         } catch DriveRefusal.noSuchItem, DriveRefusal.noSuchDrive {
             return nil
         }
@@ -130,7 +130,7 @@ package struct DAVRequest: DriveRequest {
     }
 
     package func depth(default fallback: Depth) throws -> Depth {
-        guard let text = self.head.headers.stated("depth") else { return fallback }
+        guard let text = self.head.headers.nonEmptyText("depth") else { return fallback }
         guard let depth = Depth(rawValue: text.lowercased()) else {
             throw DAVProblem.malformed("Depth must be 0, 1 or infinity")
         }

@@ -10,16 +10,16 @@ package protocol SyncDevice {
     func willList(_ page: ListedPage) async throws -> [DriveItem: String]
 
     /// Records that the client has the current state of items, after a transfer or a move.
-    func didTransfer(_ places: [LocatedItem]) async
+    func didTransfer(_ items: [LocatedItem]) async
 
     /// Prepares for a file to be stored at `target`, and returns the target's new state.
     func prepareForFile(at target: DAVTarget) async throws -> DAVTarget
 
     /// Prepares for an item to be moved.
-    func prepareToMove(_ place: LocatedItem) async throws
+    func prepareToMove(_ located: LocatedItem) async throws
 
-    /// Performs a `DELETE` that has no conditions. `place` is the item at `target`.
-    func delete(_ place: LocatedItem, at target: DAVTarget) async throws
+    /// Performs a `DELETE` that has no conditions. `located` is the item at `target`.
+    func delete(_ located: LocatedItem, at target: DAVTarget) async throws
 }
 
 /// One page of a folder's listing.

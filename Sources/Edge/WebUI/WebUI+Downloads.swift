@@ -29,7 +29,7 @@ extension WebUI {
         by link: DriveLink, _ request: LinkRequest, _ exchange: APIExchange,
         send: () async throws -> Void
     ) async throws {
-        guard link.terms.maxDownloads != nil else { return try await send() }
+        guard link.options.maxDownloads != nil else { return try await send() }
         let ticket = request["ticket"].flatMap { UInt64($0, radix: 16) }
         if ticket == nil, link.isUsedUp { throw Self.downloadLimitReached }
         guard exchange.head.method != .head else { return try await send() }

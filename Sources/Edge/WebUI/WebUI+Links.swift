@@ -28,7 +28,7 @@ extension WebUI {
             exchange: exchange, drives: self.drives, link: link, subject: found.subject)
         guard try await self.checkPassword(of: link, request, exchange) else { return }
         self.drives.requireLink(link, secret: request.secret)
-        switch (exchange.head.method, link.terms.role) {
+        switch (exchange.head.method, link.options.role) {
         case (.get, .uploader), (.head, .uploader):
             try await self.checkAcceptsUploads(opened)
             await Self.respond(Self.uploadPage(of: link).fileRequest(at: request.root), exchange)
@@ -40,7 +40,7 @@ extension WebUI {
             try await self.receiveResumably(opened, request, exchange)
         default:
             throw Refusal.methodNotAllowed(
-                but: link.terms.role == .viewer ? "GET, HEAD" : "GET, HEAD, POST")
+                but: link.options.role == .viewer ? "GET, HEAD" : "GET, HEAD, POST")
         }
     }
 
@@ -75,7 +75,7 @@ extension WebUI {
             }
             return await Self.redirect(to: path, exchange)
         }
-        guard found.place.isPresent else { throw Self.linkNotFound }
+        guard found.located.isPresent else { throw Self.linkNotFound }
         // The cache key says whether the client is a robot only for a URL without a query.
         if link.password == nil, link.hasPreviews,
             request.action != nil || exchange.head.query == nil
@@ -108,15 +108,15 @@ extension WebUI {
         }
         guard sums.files > ZipDownload.maxFiles else {
             return try await FolderResponse.serveZip(
-                of: found.place, in: drive, for: subject, self.drives, to: exchange)
+                of: found.located, in: drive, for: subject, self.drives, to: exchange)
         }
         // A tar archive has no length that a download limit could count.
-        guard opened.link.terms.maxDownloads == nil else {
+        guard opened.link.options.maxDownloads == nil else {
             throw Refusal(
                 .conflict, code: "too-large", "This folder is too large to download at once")
         }
         try await FolderResponse.serveTar(
-            of: found.place, in: drive, for: subject, self.drives, to: exchange)
+            of: found.located, in: drive, for: subject, self.drives, to: exchange)
     }
 
     private func sendPage(
@@ -124,7 +124,9 @@ extension WebUI {
     ) async throws {
         let (link, item) = (opened.link, found.item)
         // Downloads in progress can still resume, but no button on a page would work.
-        guard !link.isUsedUp || link.terms.role == .editor else { throw Self.downloadLimitReached }
+        guard !link.isUsedUp || link.options.role == .editor else {
+            throw Self.downloadLimitReached
+        }
         let urls = request.urls
         let url = urls.last ?? request.root
         var page = LinkPage(
@@ -152,7 +154,7 @@ extension WebUI {
         }
         let body = page.folder(
             children, at: url, hasPreviews: link.hasPreviews,
-            acceptsUploads: link.terms.role == .editor && urls.count == 1)
+            acceptsUploads: link.options.role == .editor && urls.count == 1)
         await Self.respond(body, exchange, embedding: page.cacheOrigin)
     }
 
@@ -160,7 +162,7 @@ extension WebUI {
     /// link, so that must allow no uploads. It couldn't cache a link with a download limit, and
     /// wouldn't get the cookie for a password.
     private func cacheOrigin(for link: DriveLink, _ exchange: APIExchange) -> String? {
-        guard link.terms.role == .viewer, link.password == nil, link.terms.maxDownloads == nil,
+        guard link.options.role == .viewer, link.password == nil, link.options.maxDownloads == nil,
             let origin = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
         else { return nil }
         // Browsers block mixed content.
@@ -231,5 +233,5 @@ extension WebUI {
 
 extension DriveLink {
     /// A preview reveals the content, so it would bypass a download limit.
-    fileprivate var hasPreviews: Bool { self.terms.maxDownloads == nil }
+    fileprivate var hasPreviews: Bool { self.options.maxDownloads == nil }
 }

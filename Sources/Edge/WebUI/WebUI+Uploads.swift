@@ -44,7 +44,7 @@ extension WebUI {
             }
             var upload = DriveAccess.Upload(
                 to: try Self.path(of: name, opened), in: opened.link.item.drive, by: opened.subject)
-            if opened.link.terms.role == .uploader {
+            if opened.link.options.role == .uploader {
                 upload.details.sender = Self.sender(named: files.fields["sender"])
             }
             do {
@@ -147,7 +147,7 @@ extension WebUI {
         let stored: (etag: ObjectETag, file: LocatedItem?)?
         do {
             stored = try await uploads.store(
-                number, of: upload, name, body, stated: DeclaredBody(), by: opened.subject,
+                number, of: upload, name, body, declared: DeclaredBody(), by: opened.subject,
                 on: exchange.loop, deadline: exchange.deadline)
         } catch { throw Self.refusalForVisitor(error) }
         guard let stored else { throw Self.noSuchUpload }

@@ -22,7 +22,7 @@ final class MemberStatus: AdminSource {
     private let peers: PeerConnections
     private let meta: MetaNode?
     private let store: ChunkStore?
-    private let janitor: Janitor?
+    private let maintenance: StoreMaintenance?
     private let readiness: HealthEndpoints
     private let process: ProcessMetrics
     /// The last measurement of the store. Reports don't wait for a disk, which may hang.
@@ -33,14 +33,15 @@ final class MemberStatus: AdminSource {
 
     init(
         _ startup: NodeStartup, cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?,
-        store: ChunkStore?, janitor: Janitor?, isRefilling: Bool, readiness: HealthEndpoints
+        store: ChunkStore?, maintenance: StoreMaintenance?, isRefilling: Bool,
+        readiness: HealthEndpoints
     ) {
         self.startup = startup
         self.cluster = cluster
         self.peers = peers
         self.meta = meta
         self.store = store
-        self.janitor = janitor
+        self.maintenance = maintenance
         self.isRefilling = Atomic(isRefilling)
         self.readiness = readiness
         self.process = ProcessMetrics(startup)
@@ -61,7 +62,7 @@ final class MemberStatus: AdminSource {
                 // A store that was restored with its memory shows no other sign of it.
                 if let since = self.peers.connectedSince, since >= lastHoldingsCheck ?? since {
                     lastHoldingsCheck = loop.now
-                    self.janitor?.checkHoldingsSoon()
+                    self.maintenance?.checkHoldingsSoon()
                 }
                 let status = await HealthMonitor(self.cluster).check()
                 if !self.isStopping.load(ordering: .relaxed) {
@@ -73,7 +74,7 @@ final class MemberStatus: AdminSource {
 
     func stop() { self.isStopping.store(true, ordering: .relaxed) }
 
-    /// Waits for the next period, and returns whether to go on. The periods keep their pace even
+    /// Waits for the next period, and returns whether to go on. The periods stay on schedule even
     /// if a check has to wait for a node.
     private func pause() async -> Bool {
         let (loop, period) = (self.startup.loop, ReportTable.period)
@@ -88,9 +89,10 @@ final class MemberStatus: AdminSource {
         (space.chunks, space.usedBytes) = (usage.chunks, usage.sealedBytes)
         (space.usableBytes, space.capacityBytes) = (usage.usableBytes, usage.diskBytes)
         space.isFull = usage.usableBytes < UInt64(self.startup.options.access.chunkBytes)
-        space.badChunks = self.janitor?.scrubStatus.badChunks ?? 0
+        space.badChunks = self.maintenance?.scrubStatus.badChunks ?? 0
         self.space.withLock { $0 = space }
-        guard self.isRefilling.load(ordering: .relaxed), self.janitor?.hasCheckedHoldings == true
+        guard self.isRefilling.load(ordering: .relaxed),
+            self.maintenance?.hasCheckedHoldings == true
         else { return }
         let (files, path) = (self.startup.environment.files, self.startup.data.refillPath)
         // The next period's report has the pending copies. A leftover file only repeats the check.

@@ -29,7 +29,7 @@ package final class Node: Sendable {
     package let access: ObjectAccess
     package let meta: MetaNode?
     package let store: ChunkStore?
-    package let janitor: Janitor?
+    package let maintenance: StoreMaintenance?
     /// 1 if this process recovered from a disk failure at startup, otherwise 0.
     package let diskFailureRecoveries: Counter
     private let edge: EdgeNode?
@@ -58,7 +58,7 @@ package final class Node: Sendable {
         node.loop.spawn { await versions.follow(node.cluster, from: saved) }
         node.loop.spawn { await node.joinCluster() }
         MemoryWatch(startup: startup, blocks: node.access.blocks).start()
-        node.janitor?.start()
+        node.maintenance?.start()
         node.status.start()
         return node
     }
@@ -88,9 +88,9 @@ package final class Node: Sendable {
             recoveries.add()
         }
 
-        let janitor = store.map { startup.makeJanitor($0, cluster, refills: hasLostChunks) }
+        let maintenance = store.map { startup.makeMaintenance($0, cluster, refills: hasLostChunks) }
         router.serve(
-            meta: meta, store: store.map { StoreNode(store: $0, janitor: janitor) },
+            meta: meta, store: store.map { StoreNode(store: $0, maintenance: maintenance) },
             cluster: cluster)
         router.serve(issuer: await startup.maintainCertificates(cluster: cluster, meta: meta))
         try startup.connect(peers, cluster)
@@ -100,11 +100,12 @@ package final class Node: Sendable {
         if let edge { router.serve(edge: edge) }
 
         let status = MemberStatus(
-            startup, cluster: cluster, peers: peers, meta: meta, store: store, janitor: janitor,
+            startup, cluster: cluster, peers: peers, meta: meta, store: store,
+            maintenance: maintenance,
             isRefilling: hasLostChunks, readiness: edge?.health ?? HealthEndpoints(cluster))
         router.serve(status: status)
         self.admin = try await startup.startAdmin(status) { await access.blocks.purge() }
-        (self.janitor, self.status) = (janitor, status)
+        (self.maintenance, self.status) = (maintenance, status)
         (self.identity, self.registry) = (startup.identity, startup.registry)
         (self.loop, self.logger) = (startup.loop, startup.logger)
         (self.peers, self.cluster, self.access) = (peers, cluster, access)
@@ -139,7 +140,7 @@ package final class Node: Sendable {
         await self.meta?.flushStates()
         await self.peers.shutDown(by: deadline)
         await self.admin.drain(by: deadline)
-        await self.janitor?.stop()
+        await self.maintenance?.stop()
         await self.store?.close()
         self.logger.info("stopped")
     }

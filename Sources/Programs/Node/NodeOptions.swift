@@ -38,7 +38,7 @@ package struct NodeOptions: Sendable {
     package var peers = PeerLimits()
     /// The limit on the process's resident memory. Setting it sizes the caches and budgets.
     package var memoryBytes = 1 << 30 { didSet { self.divideMemory() } }
-    package var janitor = JanitorSettings()
+    package var maintenance = MaintenanceSettings()
     package var backups = BackupSchedule()
     /// The size at which the chunk store starts a new segment.
     package var segmentBytes = SegmentFormat.segmentBytes
@@ -107,7 +107,7 @@ package struct NodeOptions: Sendable {
                     + "--low-space-mib")
         }
         // Otherwise the chunks of an upload in progress could be deleted as orphans.
-        guard self.janitor.orphanGrace > self.access.uploadLifetime else {
+        guard self.maintenance.orphanGrace > self.access.uploadLifetime else {
             throw .conflict("--orphan-grace must be longer than --upload-lifetime")
         }
     }

@@ -157,10 +157,10 @@ package struct NodeSettingGroup: Sendable {
                 "store-timeout", Self.upToAYear, \.placement.storeTimeout,
                 "How long a store may be unreachable before its chunks are re-replicated."),
             .mebibytes(
-                "repair-rate-mib", 1...65_536, \.janitor.copyBytesPerSecond,
+                "repair-rate-mib", 1...65_536, \.maintenance.copyBytesPerSecond,
                 "The maximum rate, per second, at which this node restores missing copies."),
             .duration(
-                "scrub-interval", Self.upToAYear, \.janitor.scrubPeriod,
+                "scrub-interval", Self.upToAYear, \.maintenance.scrubPeriod,
                 "How often a store reads and verifies all its chunks."),
         ])
 
@@ -192,7 +192,7 @@ package struct NodeSettingGroup: Sendable {
                 "upload-lifetime", Self.upToAYear, \.access.uploadLifetime,
                 "How long a stored chunk may wait for its upload to be committed."),
             .duration(
-                "orphan-grace", Self.upToAYear, \.janitor.orphanGrace,
+                "orphan-grace", Self.upToAYear, \.maintenance.orphanGrace,
                 "The age at which a chunk that was never committed is deleted. Must be longer than "
                     + "--upload-lifetime."),
             .duration(
@@ -202,10 +202,10 @@ package struct NodeSettingGroup: Sendable {
                 "sweep-interval", Self.upToAWeek, \.sweep.period,
                 "How often each group looks for unreferenced chunks."),
             .duration(
-                "deletion-interval", Self.upToAWeek, \.janitor.pullPeriod,
+                "deletion-interval", Self.upToAWeek, \.maintenance.pullPeriod,
                 "How often a store polls for chunks to delete."),
             .duration(
-                "orphan-interval", Self.upToAWeek, \.janitor.scanPeriod,
+                "orphan-interval", Self.upToAWeek, \.maintenance.scanPeriod,
                 "How often a store scans for chunks that were never committed."),
             .duration(
                 "audit-interval", Self.upToAWeek, \.sweep.auditPeriod,

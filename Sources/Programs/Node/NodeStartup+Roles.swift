@@ -88,15 +88,17 @@ extension NodeStartup {
         }
     }
 
-    func makeJanitor(_ store: ChunkStore, _ cluster: ClusterClient, refills: Bool) -> Janitor {
-        var settings = self.options.janitor
+    func makeMaintenance(_ store: ChunkStore, _ cluster: ClusterClient, refills: Bool)
+        -> StoreMaintenance
+    {
+        var settings = self.options.maintenance
         // Until the check has reported them, the groups count the lost chunks as copies.
         if refills { settings.firstHoldingsCheck = .seconds(1) }
         // The disk counts as full when another segment wouldn't fit beside the reserve.
         settings.lowSpaceBytes = self.options.reserveBytes + self.options.segmentBytes
-        return Janitor(
+        return StoreMaintenance(
             store, cluster, settings, in: self.environment, loop: self.loop,
-            registry: self.registry, logger: self.logger.component("janitor"))
+            registry: self.registry, logger: self.logger.component("maintenance"))
     }
 
     /// Starts the scheduled backups, if there are any.

@@ -9,7 +9,7 @@ import Synchronization
 enum ClientCommand {
     /// The last lines of each client command's help.
     static let optionsHelp = """
-          --jobs N           number of parallel transfers (default: chosen for the line)
+          --jobs N           number of parallel transfers (default: chosen for the connection)
 
         Connection options: holdfast help connection
         """

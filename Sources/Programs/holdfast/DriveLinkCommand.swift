@@ -29,7 +29,7 @@ struct DriveLinkCommand {
         guard words.count == 1, let path = words.first else {
             throw CommandError.usage("unexpected argument '\(options.operands.last ?? "")'")
         }
-        for name in LinkOptions.flags + LinkOptions.values
+        for name in SignedURLArguments.flags + SignedURLArguments.values
         where options.isGiven(name) && !["list", "expires"].contains(name) {
             throw CommandError.usage(
                 "option '--\(name)' is only for links to buckets, which require an access key")
@@ -63,19 +63,19 @@ struct DriveLinkCommand {
     func run(
         _ drives: DriveClient, _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws -> Int32 {
-        let terms = try await Self.terms(options, environment)
+        let wanted = try await Self.wanted(options, environment)
         let found = try await drives.find(try await drives.resolve(self.path).description)
         guard let file = found else {
             throw CommandError.usage(
                 "\(self.path) is not in a drive that you can access; links to buckets require an "
                     + "access key (HOLDFAST_KEY)")
         }
-        guard file.isFolder || !terms.collectsFiles else {
+        guard file.isFolder || !wanted.collectsFiles else {
             throw CommandError.usage(
                 "option '--upload' requires a folder, but \(file.path) is a file")
         }
         switch self.action {
-        case .create: return Self.write(try await drives.link(to: file, terms) + "\n")
+        case .create: return Self.write(try await drives.link(to: file, wanted) + "\n")
         case .list:
             let links = try await drives.links(to: file)
             return ListedRows.write(links, options, json: Self.line, cells: Self.cells)
@@ -85,7 +85,7 @@ struct DriveLinkCommand {
             }
             return Self.write(url + "\n")
         case .change(let id):
-            guard try await drives.change(link: id, to: file, terms) else {
+            guard try await drives.change(link: id, to: file, wanted) else {
                 return Self.notFound(id, file)
             }
             return Self.write("link updated; the URL is unchanged\n")
@@ -103,24 +103,24 @@ struct DriveLinkCommand {
         return ExitStatus.notFound
     }
 
-    private static func terms(
+    private static func wanted(
         _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws -> SharedLinkOptions {
-        var terms = SharedLinkOptions()
+        var wanted = SharedLinkOptions()
         let sources = SettingSources(options: options)
-        terms.expiresInSeconds = try sources.seconds(
+        wanted.expiresInSeconds = try sources.seconds(
             "expires", in: SharedLinkOptions.expiresRange)
-        terms.maxDownloads = try sources.number(
+        wanted.maxDownloads = try sources.number(
             "downloads", in: SharedLinkOptions.downloadsRange)
-        terms.password = try await ClientCommand.firstLine(
+        wanted.password = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
-        terms.label = options.value("label")
-        terms.title = options.value("title")
-        terms.collectsFiles = options.flag("upload")
-        guard !terms.collectsFiles || terms.maxDownloads == nil else {
+        wanted.label = options.value("label")
+        wanted.title = options.value("title")
+        wanted.collectsFiles = options.flag("upload")
+        guard !wanted.collectsFiles || wanted.maxDownloads == nil else {
             throw CommandError.usage("options '--upload' and '--downloads' cannot be used together")
         }
-        return terms
+        return wanted
     }
 
     private static func write(_ text: String) -> Int32 {

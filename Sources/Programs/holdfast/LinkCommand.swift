@@ -35,10 +35,10 @@ enum LinkCommand {
             "[create]", "BUCKET/KEY [OPTIONS]",
             also: "[N] [--json] "
                 + VerbSyntax.synopsis(
-                    flags: LinkOptions.flags + DriveLinkCommand.ownFlags,
-                    values: LinkOptions.values + DriveLinkCommand.ownOptions)
+                    flags: SignedURLArguments.flags + DriveLinkCommand.ownFlags,
+                    values: SignedURLArguments.values + DriveLinkCommand.ownOptions)
         ) { try ExitStatus.check(await Self.create($0)) },
-        Verb("show", "URL [--json]", help: "show a link's terms and whether it is valid") {
+        Verb("show", "URL [--json]", help: "show a link's policy and whether it is valid") {
             try ExitStatus.check(
                 await Self.show(Self.url($0.operands[0]), $0.options, $0.environment))
         },
@@ -62,7 +62,7 @@ enum LinkCommand {
                     + "HOLDFAST_KEY")
         }
         if options.flag("json") { throw CommandError.option("json", requires: "show") }
-        let (wanted, count) = try LinkOptions.read(call.operands, options)
+        let (wanted, count) = try SignedURLArguments.read(call.operands, options)
         let links =
             if let count {
                 try await client.links.create(wanted, count: count)
@@ -153,7 +153,7 @@ enum LinkCommand {
         let reason: String?
     }
 
-    /// Prints a link's terms. The exit status is 5 if the link isn't valid.
+    /// Prints a link's policy. The exit status is 5 if the link isn't valid.
     static func show(
         _ url: GivenURL, _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws -> Int32 {
@@ -214,7 +214,7 @@ enum LinkCommand {
     }
 }
 
-enum LinkOptions {
+enum SignedURLArguments {
     private static let defaultExpirySeconds: Int64 = 3600
     private static let methods = ["GET", "HEAD", "PUT", "DELETE"]
     private static let bodyMebibytesRange = 1...4_194_304
@@ -222,16 +222,17 @@ enum LinkOptions {
     static let flags = ["list", "prefix", "current"]
     static let values = ["expires", "starts", "method", "network", "max-mib", "count", "bucket"]
 
-    /// Returns the link's terms, and the number of links if more than one was requested.
-    static func read(_ words: [String], _ options: ParsedOptions) throws -> (LinkTerms, Int?) {
+    /// Returns the options, and the number of links if more than one was requested.
+    static func read(_ words: [String], _ options: ParsedOptions) throws -> (SignedURLOptions, Int?)
+    {
         let (path, count) = try Self.target(words, options)
-        var wanted = LinkTerms(path, expiresInSeconds: Self.defaultExpirySeconds)
+        var wanted = SignedURLOptions(path, expiresInSeconds: Self.defaultExpirySeconds)
         let sources = SettingSources(options: options)
-        if let seconds = try sources.seconds("expires", in: LinkTerms.expiresRange) {
+        if let seconds = try sources.seconds("expires", in: SignedURLOptions.expiresRange) {
             wanted.expiresInSeconds = seconds
         }
         wanted.startsInSeconds =
-            try sources.seconds("starts", in: LinkTerms.expiresRange) ?? 0
+            try sources.seconds("starts", in: SignedURLOptions.expiresRange) ?? 0
         if let bytes = try sources.size("max-mib", mebibytes: Self.bodyMebibytesRange) {
             wanted.bodyLimitBytes = bytes
         }
@@ -278,9 +279,10 @@ enum LinkOptions {
     }
 
     private static func count(_ text: String) throws -> Int {
-        guard let count = Int(text), (1...LinkTerms.maxLinks).contains(count) else {
+        guard let count = Int(text), (1...SignedURLOptions.maxLinks).contains(count) else {
             throw CommandError.usage(
-                "invalid count '\(text)': expected an integer from 1 to \(LinkTerms.maxLinks)")
+                "invalid count '\(text)': expected an integer from 1 to \(SignedURLOptions.maxLinks)"
+            )
         }
         return count
     }

@@ -74,9 +74,9 @@ enum TeamCommand {
             "delete", "TEAM --transfer-to NAME|nobody [--yes]",
             help: "delete the team permanently; its drives go to NAME, or are deleted"
         ) { call in
-            let (team, heir) = (call.operands[0], try UserCommand.heir(call))
-            try await call.drives().removeTeam(team, heir: heir)
-            let drives = heir.map { "transferred its drives to \($0)" } ?? "its drives"
+            let (team, newOwner) = (call.operands[0], try UserCommand.newOwner(call))
+            try await call.drives().removeTeam(team, newOwner: newOwner)
+            let drives = newOwner.map { "transferred its drives to \($0)" } ?? "its drives"
             try OutputLine.report("deleted team \(team) and \(drives)")
         },
     ]

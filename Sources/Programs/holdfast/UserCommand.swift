@@ -130,9 +130,11 @@ enum UserCommand {
     }
 
     private static func remove(_ call: Invocation) async throws {
-        let (name, heir) = (try Self.name(call.operands[0]), try Self.heir(call).map(Self.name))
+        let (name, newOwner) = (
+            try Self.name(call.operands[0]), try Self.newOwner(call).map(Self.name)
+        )
         try await call.cluster().withAccounts { accounts in
-            try await accounts.remove(name, heir: heir)
+            try await accounts.remove(name, newOwner: newOwner)
         }
     }
 
@@ -163,9 +165,9 @@ enum UserCommand {
     }
 
     /// Returns the new owner of the drives, or `nil` if the operator has confirmed their deletion.
-    static func heir(_ call: Invocation) throws -> String? {
-        let heir = try call.settings.require("transfer-to").value
-        guard heir == "nobody" else { return heir }
+    static func newOwner(_ call: Invocation) throws -> String? {
+        let newOwner = try call.settings.require("transfer-to").value
+        guard newOwner == "nobody" else { return newOwner }
         guard call.options.flag("yes") else {
             throw CommandError.usage(
                 "--transfer-to nobody permanently deletes every drive of \(call.operands[0]), "

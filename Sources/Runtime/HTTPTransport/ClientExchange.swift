@@ -138,7 +138,7 @@ final class ClientExchange {
             guard let piece else { break }
             given += UInt64(piece.count)
             if let length, given > length {
-                throw .bodyLengthMismatch(stated: length, given: given)
+                throw .bodyLengthMismatch(declared: length, given: given)
             }
             let isChunk = length == nil && !piece.isEmpty
             if isChunk {
@@ -147,7 +147,7 @@ final class ClientExchange {
             if let head = try await self.send(piece, by: deadline) { return head }
             if isChunk { self.messages.pending += ChunkedEncoding.chunkEnd }
         }
-        if let length, given != length { throw .bodyLengthMismatch(stated: length, given: given) }
+        if let length, given != length { throw .bodyLengthMismatch(declared: length, given: given) }
         if length == nil { ChunkedEncoding.appendEnd(to: &self.messages.pending) }
         try await self.flush(by: deadline)
         return nil

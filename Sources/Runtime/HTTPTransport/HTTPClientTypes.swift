@@ -80,7 +80,7 @@ package enum HTTPClientError: Error, Equatable, Sendable {
     /// The source of the request body threw an error.
     case bodySourceFailed
     /// The source produced more or fewer bytes than the declared length.
-    case bodyLengthMismatch(stated: UInt64, given: UInt64)
+    case bodyLengthMismatch(declared: UInt64, given: UInt64)
     /// Too many requests are waiting for a connection.
     case tooManyWaiting(limit: Int)
     /// The endpoint requires TLS, but the client has no `ChannelSecurity`.
@@ -101,8 +101,8 @@ extension HTTPClientError: CustomStringConvertible {
         case .responseTruncated: "the response was truncated"
         case .responseTooLarge(let limit): "the response is larger than \(limit) bytes"
         case .bodySourceFailed: "cannot read the request body"
-        case .bodyLengthMismatch(let stated, let given):
-            "the request body has \(given) bytes, but its Content-Length is \(stated)"
+        case .bodyLengthMismatch(let declared, let given):
+            "the request body has \(given) bytes, but its Content-Length is \(declared)"
         case .tooManyWaiting(let limit): "more than \(limit) requests are waiting for a connection"
         case .noSecurity: "the endpoint requires TLS, which is not configured"
         }

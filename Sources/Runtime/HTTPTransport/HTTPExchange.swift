@@ -118,7 +118,7 @@ package final class HTTPExchange {
     /// - Throws: `HTTPExchangeError.bodyTooLarge` if it has more than `limit` bytes. A declared
     ///   length is checked before reading.
     package func collectBody(limit: Int) async throws(HTTPExchangeError) -> [UInt8] {
-        if let stated = self.head.contentLength, stated > UInt64(limit) {
+        if let declared = self.head.contentLength, declared > UInt64(limit) {
             throw .bodyTooLarge(limit: limit)
         }
         var collected: [UInt8] = []
@@ -204,10 +204,10 @@ package final class HTTPExchange {
         let written = before + UInt64(count)
         self.phase = .streaming(framing, written: written)
         switch framing {
-        case .length(let stated):
-            guard written <= stated else {
+        case .length(let declared):
+            guard written <= declared else {
                 self.abort()
-                throw .lengthMismatch(stated: stated, written: written)
+                throw .lengthMismatch(declared: declared, written: written)
             }
             if self.head.method != .head { try await self.send(bytes) }
         case .chunked:
@@ -239,10 +239,10 @@ package final class HTTPExchange {
         self.phase = .finished
         guard self.head.method != .head else { return }
         switch framing {
-        case .length(let stated):
-            guard written == stated else {
+        case .length(let declared):
+            guard written == declared else {
                 self.abort()
-                throw .lengthMismatch(stated: stated, written: written)
+                throw .lengthMismatch(declared: declared, written: written)
             }
         case .chunked: ChunkedEncoding.appendEnd(trailers: trailers, to: &self.messages.pending)
         case .none, .untilClose: break

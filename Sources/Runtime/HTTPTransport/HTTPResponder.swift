@@ -57,7 +57,7 @@ package enum HTTPExchangeError: Error, Equatable, Sendable {
     /// The responder started a second response, or wrote outside of one.
     case outOfOrder
     /// The body's size differs from its declared length.
-    case lengthMismatch(stated: UInt64, written: UInt64)
+    case lengthMismatch(declared: UInt64, written: UInt64)
 
     /// The status to respond with, or `nil` if no response is possible.
     package var status: Status? {
@@ -81,8 +81,8 @@ extension HTTPExchangeError: CustomStringConvertible {
         case .bodyTooLarge(let limit): "the request body is larger than \(limit) bytes"
         case .aborted(let reason): "response aborted: \(reason)"
         case .outOfOrder: "the response was written out of order"
-        case .lengthMismatch(let stated, let written):
-            "the response body has \(written) bytes, but its Content-Length is \(stated)"
+        case .lengthMismatch(let declared, let written):
+            "the response body has \(written) bytes, but its Content-Length is \(declared)"
         }
     }
 }

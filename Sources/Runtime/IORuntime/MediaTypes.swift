@@ -40,13 +40,13 @@ package struct MediaTypes: Sendable {
 
     /// Returns a file's media type, or `nil` if neither its name nor its uploader gives one.
     ///
-    /// - Parameter stated: The `Content-Type` of the upload. It is used if the extension is
+    /// - Parameter declared: The `Content-Type` of the upload. It is used if the extension is
     ///   unknown, or if it only adds parameters such as a charset to the table's type.
-    package func type(ofFileNamed name: String, stated: String? = nil) -> String? {
+    package func type(ofFileNamed name: String, declared: String? = nil) -> String? {
         guard let known = name.fileExtension.flatMap({ self.typeByExtension[$0] }) else {
-            return stated
+            return declared
         }
-        return stated.map(Self.withoutParameters) == known ? stated : known
+        return declared.map(Self.withoutParameters) == known ? declared : known
     }
 
     /// The first extension of a `Content-Type`, without a dot, or `nil` if the type is not known.

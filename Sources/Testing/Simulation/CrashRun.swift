@@ -74,12 +74,12 @@ package final class CrashRun {
         settings.access.chunkBytes = scenario.chunkBytes
         // Collect deleted, orphaned and abandoned data within seconds.
         settings.access.uploadLifetime = .seconds(4)
-        settings.janitor.orphanGrace = .seconds(6)
+        settings.maintenance.orphanGrace = .seconds(6)
         settings.sweep.uploadTimeout = .seconds(6)
         settings.sweep.grace = .seconds(1)
         settings.sweep.period = .milliseconds(250)
-        settings.janitor.pullPeriod = .milliseconds(250)
-        settings.janitor.scanPeriod = .seconds(1)
+        settings.maintenance.pullPeriod = .milliseconds(250)
+        settings.maintenance.scanPeriod = .seconds(1)
         if scenario == .snapshot {
             settings.log.flushBytes = 8 << 10
             settings.log.entriesKeptForSlow = 8

@@ -13,7 +13,7 @@ extension SimulatedClient {
     ) async -> Reply<SignedLink> {
         await self.requestEdge(of: machine) { client throws(FileClientError) in
             try await client.links.create(
-                LinkTerms(self.path(key), expiresInSeconds: expiresInSeconds))
+                SignedURLOptions(self.path(key), expiresInSeconds: expiresInSeconds))
         }
     }
 

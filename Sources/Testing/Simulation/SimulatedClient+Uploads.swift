@@ -33,10 +33,10 @@ extension SimulatedClient {
         through machine: SimulatedNode
     ) async -> Reply<StoredPart> {
         await self.withAccess(on: machine) { access, loop, deadline in
-            var stated = DeclaredBody()
-            stated.sizeBytes = UInt64(body.count)
+            var declared = DeclaredBody()
+            declared.sizeBytes = UInt64(body.count)
             return try await access.putPart(
-                number, of: upload, of: key, in: self.bucket, BytesSource(body), stated: stated,
+                number, of: upload, of: key, in: self.bucket, BytesSource(body), declared: declared,
                 on: loop, deadline: deadline)
         }
     }

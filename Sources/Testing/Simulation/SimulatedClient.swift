@@ -58,8 +58,8 @@ import Telemetry
         await self.withAccess(on: machine) { access, loop, deadline in
             var options = PutOptions()
             options.precondition = precondition
-            options.statedChunks = chunks
-            options.stated.sizeBytes = UInt64(body.count)
+            options.declaredChunks = chunks
+            options.declared.sizeBytes = UInt64(body.count)
             return try await access.put(
                 key, in: self.bucket, BytesSource(body), options, on: loop, deadline: deadline)
         }

@@ -187,7 +187,7 @@ package final class SimulatedCluster: Sendable {
         options.sweep = self.settings.sweep
         options.placement = self.settings.placement
         options.disk = self.settings.disk
-        options.janitor = self.settings.janitor
+        options.maintenance = self.settings.maintenance
         return options
     }
 
@@ -361,7 +361,7 @@ package struct SimulatedClusterSettings: Sendable {
     /// and uploads.
     package var sweep: SweepSettings
     package var placement = PlacementSettings()
-    package var janitor: JanitorSettings
+    package var maintenance: MaintenanceSettings
 
     package init() {
         self.access = ObjectAccessSettings()
@@ -385,14 +385,14 @@ package struct SimulatedClusterSettings: Sendable {
         self.placement.grace = .seconds(2)
         self.placement.period = .seconds(1)
         self.access.uploadLifetime = .seconds(18)
-        self.janitor = JanitorSettings()
-        self.janitor.pullPeriod = .milliseconds(500)
-        self.janitor.orphanGrace = .seconds(20)
-        self.janitor.scanPeriod = .seconds(2)
-        self.janitor.stepPause = .milliseconds(50)
-        self.janitor.firstHoldingsCheck = .seconds(2)
-        self.janitor.holdingsCheckPeriod = .seconds(60)
-        self.janitor.chunksPerStep = 16
+        self.maintenance = MaintenanceSettings()
+        self.maintenance.pullPeriod = .milliseconds(500)
+        self.maintenance.orphanGrace = .seconds(20)
+        self.maintenance.scanPeriod = .seconds(2)
+        self.maintenance.stepPause = .milliseconds(50)
+        self.maintenance.firstHoldingsCheck = .seconds(2)
+        self.maintenance.holdingsCheckPeriod = .seconds(60)
+        self.maintenance.chunksPerStep = 16
     }
 }
 

@@ -21,7 +21,8 @@ extension FuzzTarget {
         "digest":"00ff","folder":\(Self.folder),"change":"3","total":1,"next_cursor":null}
         """
     private static let feed = """
-        {"life":"l","cursor":"c","time":\(Self.time),"folder":\(Self.folder),"reset":false,\
+        {"restore_generation":"l","cursor":"c",\
+        "time":\(Self.time),"folder":\(Self.folder),"reset":false,\
         "changes":[{"kind":"changed","file":\(Self.file)},{"kind":"left","id":"d:5"}],\
         "role":"editor","has_more":false}
         """
@@ -116,7 +117,7 @@ extension FuzzTarget {
             try await $0.drives.audit(of: nil) { _ in true }
         },
         ScriptedEdge.target("signed-link", #"{"path":"/f/d/a","expires":\#(Self.time)}"#) {
-            try await $0.client.links.create(LinkTerms(Self.path, expiresInSeconds: 1))
+            try await $0.client.links.create(SignedURLOptions(Self.path, expiresInSeconds: 1))
         },
     ]
 

@@ -29,7 +29,7 @@ final class ScriptedEdge: HTTPResponder, @unchecked Sendable {
         let loop: any EventLoop
 
         var folder: RemoteFolder {
-            RemoteFolder(client: self.client, drive: "d", number: 1, life: "l")
+            RemoteFolder(client: self.client, drive: "d", number: 1, restoreGeneration: "l")
         }
 
         /// Replaces the content of the local file `/local/a`, and passes it to `work`.

@@ -27,20 +27,20 @@ import Testing
 
     @Test func `batches are bounded and include every small file`() {
         let small = self.planned(Array(repeating: 1, count: 2_500))
-        let fast = Pace(requestBytes: 16 << 20, requestsInFlight: 4)
-        let byCount = Array(Pace.batches(of: small, size: \.sizeBytes) { fast })
+        let fast = TransferLimits(requestBytes: 16 << 20, requestsInFlight: 4)
+        let byCount = Array(TransferLimits.batches(of: small, size: \.sizeBytes) { fast })
         #expect(byCount.map(\.count) == [1_000, 1_000, 500])
         #expect(byCount.flatMap { $0 } == small)
         let larger = self.planned(Array(repeating: Self.mebibyte / 4, count: 70))
-        let bySize = Pace.batches(of: larger, size: \.sizeBytes) { fast }
+        let bySize = TransferLimits.batches(of: larger, size: \.sizeBytes) { fast }
         #expect(bySize.map(\.count) == [31, 31, 8])
     }
 
-    @Test func `each batch follows the current pace, and has at least one file`() {
+    @Test func `each batch follows the current transfer limits, and has at least one file`() {
         var sizes: ArraySlice = [1 << 20, 64 << 10]
         let files = self.planned(Array(repeating: 256 << 10, count: 7))
-        let batches = Pace.batches(of: files, size: \.sizeBytes) {
-            Pace(requestBytes: sizes.popFirst() ?? 512 << 10, requestsInFlight: 4)
+        let batches = TransferLimits.batches(of: files, size: \.sizeBytes) {
+            TransferLimits(requestBytes: sizes.popFirst() ?? 512 << 10, requestsInFlight: 4)
         }
         #expect(batches.map(\.count) == [4, 1, 2])
     }

@@ -105,14 +105,14 @@ extension FakeEdge {
             return try await self.refuse(.notFound, "NoSuchUpload", exchange)
         }
         let bodies = upload.parts.sorted { $0.key < $1.key }.map(\.value)
-        let stated = head.headers.text("x-amz-checksum-sha256")
+        let declared = head.headers.text("x-amz-checksum-sha256")
         let joined = PartsDigestText.of(bodies)
-        guard stated == nil || stated == joined else {
+        guard declared == nil || declared == joined else {
             return try await self.refuse(.badRequest, "BadDigest", exchange)
         }
         self.store.set(bucket, key, bodies.reduce(into: []) { $0 += $1 })
         self.store.state.withLock {
-            $0.partsOf["\(bucket)/\(key)"] = (upload.partBytes, stated)
+            $0.partsOf["\(bucket)/\(key)"] = (upload.partBytes, declared)
         }
         try await self.answer(
             "<CompleteMultipartUploadResult></CompleteMultipartUploadResult>", exchange)

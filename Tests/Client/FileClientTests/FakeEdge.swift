@@ -137,9 +137,9 @@ final class FakeEdge: HTTPResponder {
         _ trouble: Trouble?
     ) async throws(HTTPExchangeError) {
         var body = try await exchange.collectBody(limit: 1 << 28)
-        let stated = head.headers.text("x-amz-content-sha256") ?? ""
-        self.store.state.withLock { $0.payloads.append(stated) }
-        guard stated == "UNSIGNED-PAYLOAD" || stated == Hex.encode(SHA256.hash(body)) else {
+        let declared = head.headers.text("x-amz-content-sha256") ?? ""
+        self.store.state.withLock { $0.payloads.append(declared) }
+        guard declared == "UNSIGNED-PAYLOAD" || declared == Hex.encode(SHA256.hash(body)) else {
             return try await self.refuse(.badRequest, "XAmzContentSHA256Mismatch", exchange)
         }
         var saysHash = true

@@ -7,7 +7,7 @@ import Testing
 @Suite struct LinkDetailsTests {
     private static let now = Timestamp(milliseconds: 1_893_400_000_000)
 
-    @Test func `a signed link's terms are decoded`() throws {
+    @Test func `a signed link's policy is decoded`() throws {
         let policy = LinkPolicy(
             id: LinkID(1), keyID: LinkKeyID(1), methods: [.read, .write],
             path: .prefix(Array("photos/a b/".utf8)), notBeforeSeconds: 1_893_400_060,
@@ -24,7 +24,7 @@ import Testing
         #expect(details.network == "2001:db8:0:0:0:0:0:0/32")
     }
 
-    @Test func `a CloudFront URL's terms are decoded`() throws {
+    @Test func `a CloudFront URL's policy is decoded`() throws {
         let url = try #require(
             CloudFrontURL(
                 "http://edge:9001/photos/a%20b?size=5&Expires=1893456000&Signature=AAAA"

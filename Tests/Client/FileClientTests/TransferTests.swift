@@ -411,7 +411,7 @@ import Testing
         let world = EdgeWorld(troubles: [[], []])
         world.run { client, environment in
             let links = try await client.links.create(
-                LinkTerms(
+                SignedURLOptions(
                     RemotePath(bucket: "box", key: "w-"), methods: ["GET", "HEAD"],
                     expiresInSeconds: 60),
                 count: 6)
@@ -424,7 +424,7 @@ import Testing
             for (key, path) in [("", "/f/box/"), ("p", "/f/box/p/"), ("p/", "/f/box/p/")] {
                 let folder = RemotePath(bucket: "box", key: key)
                 let link = try await client.links.create(
-                    LinkTerms(folder, scope: .prefix, expiresInSeconds: 60))
+                    SignedURLOptions(folder, scope: .prefix, expiresInSeconds: 60))
                 #expect(link.target.hasPrefix("\(path)?asked="))
             }
         }

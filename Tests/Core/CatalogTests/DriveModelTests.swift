@@ -40,7 +40,7 @@ import Testing
         let later = unwrap(try world.group.drive(world.drive))
         #expect(later.trashBytes == 0 && later.versionBytes == 0)
         #expect(
-            try world.ask(TrashQuery(of: world.drive, for: ada)).found?.items
+            try world.query(TrashQuery(of: world.drive, for: ada)).found?.items
                 .filter { !$0.isPresent } == [])
         try Self.compare(world, with: model)
         #expect(try world.group.manifestCount(of: world.drive) == Int(model.files(.root)))
@@ -176,7 +176,7 @@ import Testing
                     let list = ListObjects(
                         bucket: world.drive, prefix: prefix, delimiter: delimiter, start: from,
                         limit: limit)
-                    let page = unwrap(try world.ask(PathsQuery(list, for: world.owner)).found)
+                    let page = unwrap(try world.query(PathsQuery(list, for: world.owner)).found)
                     found += (page.entries.map(\.key.utf8) + page.commonPrefixes)
                         .sorted { $0.lexicographicallyPrecedes($1) }
                     start = page.next
@@ -233,14 +233,14 @@ struct ChangeReader {
 
     /// Reads one pass of the change feed, and checks that the copy then equals the drive.
     mutating func readChanges(pageSize: Int, betweenPages: () throws -> Void = {}) throws {
-        var places: [ChangePosition] = []
+        var locatedItems: [ChangePosition] = []
         var left: Set<ItemNumber> = []
         while true {
             let page = unwrap(
-                try self.world.ask(
+                try self.world.query(
                     ItemChangesQuery(
                         below: ItemPath(), since: self.since, in: self.world.drive,
-                        for: self.world.owner, start: places, limit: pageSize)
+                        for: self.world.owner, start: locatedItems, limit: pageSize)
                 ).found)
             #expect(page.isComplete)
             for entry in page.entries {
@@ -252,12 +252,12 @@ struct ChangeReader {
                 case .left(let number, _):
                     let now = ItemQuery(
                         ItemPath(from: number), in: self.world.drive, for: self.world.owner)
-                    #expect(try self.world.ask(now).found?.place.isPresent != true)
+                    #expect(try self.world.query(now).found?.located.isPresent != true)
                     left.insert(number)
                 }
             }
-            places = page.next
-            if places.isEmpty { break }
+            locatedItems = page.next
+            if locatedItems.isEmpty { break }
             try betweenPages()
         }
         for item in left { self.remove(item) }

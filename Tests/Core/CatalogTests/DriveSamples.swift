@@ -86,16 +86,16 @@ enum DriveSamples {
         var create = CreateUserSession(
             user: ada, token: UsersTests.token(4), label: "phone", lifetimeSeconds: 60,
             password: UsersTests.password.sha256)
-        create.terms.scope = AccessScope(.viewer)
-        create.terms.proof = .code(step: 7)
-        create.terms.origin = RequestOrigin(address: "10.0.0.1", label: "phone")
+        create.options.scope = AccessScope(.viewer)
+        create.options.proof = .code(step: 7)
+        create.options.origin = RequestOrigin(address: "10.0.0.1", label: "phone")
         return create
     }
 
     private static var limitedLink: CreateDriveLink {
         var create = CreateDriveLink(UsersTests.token(5), to: path("c"), in: drive, by: subject)
-        create.terms.role = .uploader
-        create.terms.maxDownloads = 3
+        create.options.role = .uploader
+        create.options.maxDownloads = 3
         create.encryptedSecret = [1, 2, 3]
         return create
     }
@@ -210,10 +210,10 @@ enum DriveSamples {
         var stale = conditions
         stale.stamp = FileStamp(item: .root, version: self.revision, modifiedMilliseconds: -5)
         let put = PutFile(file, content, to: path("f/g"), in: drive, by: holder)
-        let terms = Lock.Terms(isDeep: true, owner: "Ada")
+        let options = Lock.Options(isDeep: true, owner: "Ada")
         var fenced = Subject(ada)
         fenced.fencingToken = FencingToken(writer: 7, epoch: 1)
-        let requests: [LockItem.Request] = [.new(self.lockToken, terms), .refresh]
+        let requests: [LockItem.Request] = [.new(self.lockToken, options), .refresh]
         return requests.map {
             AnyCommand(LockItem($0, on: path("f"), in: drive, by: holder, seconds: 60))
         } + [
@@ -304,9 +304,9 @@ enum DriveSamples {
                     lifetimeSeconds: 3_600, password: UsersTests.password)),
             AnyCommand(DeleteDriveLink(UsersTests.token(3), in: drive, by: ada)),
             AnyCommand(DeleteOwnAccessKey(unwrap(AccessKeyID("HF1")), of: ada.owner)),
-            AnyCommand(RemoveUser(user("bob"), heir: ada)),
+            AnyCommand(RemoveUser(user("bob"), newOwner: ada)),
         ] + InboxTests.samples + self.transfers + self.locks + [
-            AnyCommand(RemoveUser(ada, heir: nil))
+            AnyCommand(RemoveUser(ada, newOwner: nil))
         ]
     }
 
@@ -345,7 +345,7 @@ enum DriveSamples {
         AnyQuery(
             HistoryQuery(below: .root, since: Timestamp(milliseconds: 5), in: drive, for: ada)),
         AnyQuery(TreeQuery(below: deep, in: drive, for: ada)),
-        AnyQuery(SearchQuery(SearchTerms("a"), below: [.root], in: drive, for: ada)),
+        AnyQuery(SearchQuery(SearchOptions("a"), below: [.root], in: drive, for: ada)),
         AnyQuery(FavoritesQuery(of: ada)), AnyQuery(ActivityQuery(of: mount.item, for: ada)),
         AnyQuery(GrantsQuery(on: deep, in: drive, for: ada)),
         AnyQuery(GrantsQuery(on: nil, in: drive, for: ada)),
@@ -391,7 +391,7 @@ enum DriveSamples {
         try world.change(SetProperties([1, 2], of: path("Ä"), in: world.drive, by: ada))
         try world.send(
             LockItem(
-                .new(self.lockToken, Lock.Terms()), on: path("Ä/b"), in: world.drive, by: ada,
+                .new(self.lockToken, Lock.Options()), on: path("Ä/b"), in: world.drive, by: ada,
                 seconds: 60))
         try world.send(FenceWriter(7, at: ItemPath(), in: world.drive, by: ada))
         let opened = try world.send(
@@ -415,7 +415,8 @@ enum DriveSamples {
                     HistoryQuery(
                         below: .root, since: Timestamp(milliseconds: 5), in: world.drive, for: ada)),
                 AnyQuery(TreeQuery(below: path(""), in: world.drive, for: ada, limit: 1)),
-                AnyQuery(SearchQuery(SearchTerms("B"), below: [.root], in: world.drive, for: ada)),
+                AnyQuery(
+                    SearchQuery(SearchOptions("B"), below: [.root], in: world.drive, for: ada)),
                 AnyQuery(FavoritesQuery(of: ada)),
                 AnyQuery(ActivityQuery(of: DriveItem(.root, in: world.drive), for: ada)),
                 AnyQuery(GrantsQuery(on: nil, in: world.drive, for: ada)),

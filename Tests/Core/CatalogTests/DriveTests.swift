@@ -63,7 +63,7 @@ import Wire
         #expect(
             try world.send(world.put(path("a"), if: .revision(first.revision)))
                 == .driveRefused(.changed))
-        let versions = try world.ask(
+        let versions = try world.query(
             FileVersionsQuery(of: path("a"), in: world.drive, for: ada)
         ).found
         #expect(versions?.map(\.file.head.size) == [3])
@@ -80,11 +80,11 @@ import Wire
         try world.change(world.put(path("a/b/c"), createsParents: true))
         let deleted = try world.change(world.delete(path("a"))).item
         #expect(try world.item(path("a/b/c")) == nil)
-        let trash = unwrap(try world.ask(TrashQuery(of: world.drive, for: ada)).found)
+        let trash = unwrap(try world.query(TrashQuery(of: world.drive, for: ada)).found)
         #expect(trash.items.map(\.item.number) == [deleted.number])
         try world.change(world.move(ItemPath(from: deleted.number), to: path("d")))
         #expect(try world.item(path("d/b/c"))?.bytes == 3)
-        #expect(try world.ask(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
+        #expect(try world.query(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
     }
 
     @Test func `a late restore doesn't move an item that has been restored`() throws {
@@ -112,7 +112,7 @@ import Wire
             commands += 1
         }
         #expect(commands > 1)
-        #expect(try world.ask(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
+        #expect(try world.query(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
         try world.expireRows()
         #expect(try world.group.drive(world.drive)?.trashBytes == 0)
         #expect(try world.group.manifestCount(of: world.drive) == 1)
@@ -168,14 +168,14 @@ import Wire
         try world.change(world.put(path("a")))
         let bob = user("bob")
         #expect(try world.send(world.put(path("b"), by: bob)) == .driveRefused(.noSuchItem))
-        #expect(try world.ask(ItemQuery(path("a"), in: world.drive, for: bob)) == .absent)
+        #expect(try world.query(ItemQuery(path("a"), in: world.drive, for: bob)) == .absent)
         let bucket = world.drive
         let sealedFor = unwrap(try world.group.view.bucket(bucket)).version
         #expect(try world.group.send(put("a", in: bucket, sealedFor: sealedFor)) == .noSuchBucket)
         #expect(try world.group.send(DeleteBucket(bucket)) == .noSuchBucket)
         #expect(try world.group.send(create(bucket, owner: ada.owner)) == .bucketTaken)
         #expect(
-            try world.ask(ObjectQuery(key("2"), in: bucket, withManifest: true)) == .absent)
+            try world.query(ObjectQuery(key("2"), in: bucket, withManifest: true)) == .absent)
     }
 
     @Test func `a cursor older than the tombstones requires a full listing`() throws {
@@ -184,7 +184,7 @@ import Wire
         let since = unwrap(try world.item(ItemPath())).change
         try world.change(world.delete(path("a")))
         func changes() throws -> ItemChanges? {
-            try world.ask(
+            try world.query(
                 ItemChangesQuery(below: ItemPath(), since: since, in: world.drive, for: ada)
             ).found
         }
@@ -215,7 +215,7 @@ import Wire
         #expect(changes.count == 4 && changes == changes.sorted() && Set(changes).count == 4)
         #expect(try world.item(path("a/x"))?.bytes == 3)
         #expect(try world.item(path("a"))?.sums?.files == 2)
-        let log = unwrap(try world.ask(AuditQuery(of: world.drive, for: ada)).found).items
+        let log = unwrap(try world.query(AuditQuery(of: world.drive, for: ada)).found).items
         #expect(
             log.map { "\($0.action) \($0.name) \($0.count)" } == ["created a 3", "created ada 1"])
     }

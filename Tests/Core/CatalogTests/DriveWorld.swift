@@ -106,20 +106,20 @@ final class DriveWorld {
     }
 
     /// Runs a query, and round-trips the result through its wire format.
-    func ask<Q: Query>(_ query: Q) throws -> QueryResult<Q.Answer> {
+    func query<Q: Query>(_ query: Q) throws -> QueryResult<Q.Answer> {
         let answer = try self.group.view.answer(AnyQuery(query))
         return unwrap(try CatalogAnswer(decoding: answer.encoded).result(of: Q.self))
     }
 
     func item(_ path: ItemPath) throws -> Item? {
-        try self.ask(ItemQuery(path, in: self.drive, for: self.owner)).found?.item
+        try self.query(ItemQuery(path, in: self.drive, for: self.owner)).found?.item
     }
 
     func children(_ folder: ItemNumber, limit: Int = 10_000) throws -> [Item] {
         var children: [Item] = []
         while true {
             let page = unwrap(
-                try self.ask(
+                try self.query(
                     ChildrenQuery(
                         of: ItemPath(from: folder), in: self.drive, for: self.owner,
                         after: children.last?.name.key, limit: limit)

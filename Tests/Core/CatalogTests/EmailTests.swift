@@ -26,7 +26,7 @@ import Testing
             (Self.change("ada@example.org"), nil),
         ] {
             try world.send(change)
-            #expect(try world.ask(UserQuery(ada)).found?.confirmedEmail == expected)
+            #expect(try world.query(UserQuery(ada)).found?.confirmedEmail == expected)
         }
     }
 
@@ -38,13 +38,14 @@ import Testing
         #expect(try world.send(ClaimEmail(Self.address, for: bob, replacing: nil)) == .nameTaken)
         #expect(try world.send(first) == .emailClaimed)
         #expect(try world.send(ClaimEmail(Self.address, for: bob, replacing: ada)) == .emailClaimed)
-        #expect(try world.ask(EmailClaimQuery(Self.address)).found == bob)
+        #expect(try world.query(EmailClaimQuery(Self.address)).found == bob)
     }
 
     @Test func `the leader doesn't let users confirm their own address`() throws {
         let world = try DriveWorld()
         try world.group.apply(operation: UsersTests.signIn(1))
-        let found = unwrap(try world.ask(UserSessionQuery(UsersTests.token(1), in: ada.slot)).found)
+        let found = unwrap(
+            try world.query(UserSessionQuery(UsersTests.token(1), in: ada.slot)).found)
         var user = found.user
         user.isAdministrator = false
         let proof = VerifiedCredential.session(

@@ -150,9 +150,9 @@ import Wire
         let world = try DriveWorld(quotaBytes: 9)
         let folder = try world.change(world.makeFolder(path("in"))).item.number
         var create = CreateDriveLink(UsersTests.token(1), to: path("in"), in: world.drive, by: ada)
-        create.terms.role = .uploader
+        create.options.role = .uploader
         try world.change(create)
-        let link = unwrap(try world.ask(DriveLinkQuery(create.token, in: ada.slot)).found)
+        let link = unwrap(try world.query(DriveLinkQuery(create.token, in: ada.slot)).found)
         var plan = self.plan
         plan.fingerprint = link.uploadPrefix + [UInt8](repeating: 0, count: 24)
         _ = try self.open(plan, path("in/a"), world)

@@ -24,7 +24,7 @@ extension DriveWorld {
     }
 
     func trashCount(for user: UserName = ada) throws -> Int? {
-        try self.ask(TrashQuery(of: self.drive, for: user)).found?.items.count
+        try self.query(TrashQuery(of: self.drive, for: user)).found?.items.count
     }
 }
 
@@ -39,7 +39,8 @@ extension DriveWorld {
     }
 
     private func versionCount(for user: UserName = ada) throws -> Int? {
-        try self.world.ask(FileVersionsQuery(of: path("a"), in: ada.drive, for: user)).found?.count
+        try self.world.query(FileVersionsQuery(of: path("a"), in: ada.drive, for: user)).found?
+            .count
     }
 
     private func createHistory() throws {
@@ -66,7 +67,7 @@ extension DriveWorld {
         try self.createHistory()
         try self.world.jump(days: 400)
         for (days, left) in [(UInt32(29), 1), (29, 1), (30, 0)] {
-            _ = try self.group.decide(AdjustClock.advance(seconds: days * 86_400))
+            _ = try self.group.propose(AdjustClock.advance(seconds: days * 86_400))
             try self.world.expireRows()
             #expect(try self.world.trashCount() == left)
         }
@@ -112,14 +113,14 @@ extension DriveWorld {
 
     @Test func `a jump deletes neither an orphan nor its tombstone`() throws {
         let (group, key, store) = (try CatalogGroup.withBucket(), chunkKey(1), NodeID(1))
-        _ = try group.decide(MarkChunksForDeletion(holder: store, chunks: [key]))
+        _ = try group.propose(MarkChunksForDeletion(holder: store, chunks: [key]))
         let authorize = AuthorizeDeletions(grace: day, chunks: [.init(key: key, homes: [store])])
         for command: any Command in [authorize, ForgetChunks([key])] {
             group.jump(day * 400)
             #expect(try group.verdicts(of: command) == [.tooEarly])
             group.pass(day)
             #expect(try group.verdicts(of: command) == [.done])
-            _ = try group.decide(ConfirmDeletions(node: store, chunks: [key]))
+            _ = try group.propose(ConfirmDeletions(node: store, chunks: [key]))
         }
     }
 
@@ -144,7 +145,7 @@ extension DriveWorld {
         let clock = try self.group.view.clock()
         #expect(clock.time == self.group.time + day * lead)
         #expect(clock.error(of: self.group.time) == day * -lead)
-        _ = try self.group.decide(AdjustClock.accept)
+        _ = try self.group.propose(AdjustClock.accept)
         #expect(try self.group.view.clock().time == self.group.time)
     }
 
@@ -152,23 +153,24 @@ extension DriveWorld {
     func `the backup lease lasts a minute, however the clock jumps`(before: Int, after: Int) throws
     {
         try self.world.jump(days: before)
-        _ = try self.group.decide(SetBackupLease(.acquire, holder: 1))
+        _ = try self.group.propose(SetBackupLease(.acquire, holder: 1))
         try self.world.jump(days: after)
-        #expect(try self.group.decide(SetBackupLease(.acquire, holder: 2)) == .backupLeaseTaken)
+        #expect(try self.group.propose(SetBackupLease(.acquire, holder: 2)) == .backupLeaseTaken)
         self.group.pass(BackupLease.lifetime)
-        #expect(try self.group.decide(SetBackupLease(.acquire, holder: 2)) == .backupLeaseSet)
+        #expect(try self.group.propose(SetBackupLease(.acquire, holder: 2)) == .backupLeaseSet)
     }
 
     private func signIn(_ number: UInt8) throws -> CreateUserSession.Outcome {
         var create = CreateUserSession(
             user: ada, token: UsersTests.token(number), label: "", lifetimeSeconds: 60,
             password: UsersTests.password.sha256)
-        create.terms.proof = .code(step: UInt64(self.group.time.seconds / 30))
+        create.options.proof = .code(step: UInt64(self.group.time.seconds / 30))
         return try self.world.send(create)
     }
 
     private func session(_ number: UInt8) throws -> UserSession? {
-        try self.world.ask(UserSessionQuery(UsersTests.token(number), in: ada.slot)).found?.session
+        try self.world.query(UserSessionQuery(UsersTests.token(number), in: ada.slot)).found?
+            .session
     }
 
     @Test func `a sign-in from the future is cut, isn't recent, and blocks no code`() throws {
@@ -188,7 +190,7 @@ extension DriveWorld {
         isRevoked: Bool
     ) throws {
         func roles() throws -> [DriveRole?] {
-            [try self.world.ask(ItemQuery(ItemPath(), in: ada.drive, for: self.bob)).found?.role]
+            [try self.world.query(ItemQuery(ItemPath(), in: ada.drive, for: self.bob)).found?.role]
                 + (try self.group.view.shareNotices(limit: 9).map(\.role))
         }
         _ = try self.signIn(1)

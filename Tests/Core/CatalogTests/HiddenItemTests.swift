@@ -26,7 +26,7 @@ import Testing
         ) throws -> TreePage {
             let query = TreeQuery(
                 below: path(folder), in: world.drive, for: user, start: start, limit: limit)
-            return unwrap(try world.ask(query).found)
+            return unwrap(try world.query(query).found)
         }
         // The first page ends in the folder "secret".
         let start = try tree("secret", as: ada, from: [], limit: 1).next
@@ -39,7 +39,7 @@ import Testing
             _ folder: String, as user: UserName, from start: [ChangePosition], limit: Int
         ) throws -> ItemChanges {
             unwrap(
-                try world.ask(
+                try world.query(
                     ItemChangesQuery(
                         below: path(folder), since: unwrap(try world.item(path("open"))).change,
                         in: world.drive, for: user, start: start, limit: limit)
@@ -59,7 +59,7 @@ import Testing
             let query = ItemChangesQuery(
                 below: path("open"), since: since, in: world.drive, for: user, start: start,
                 limit: limit)
-            return unwrap(try world.ask(query).found)
+            return unwrap(try world.query(query).found)
         }
         let old = try world.change(world.put(path("open/old"), createsParents: true)).item
         for file in ["open/a", "open/b"] { try world.change(world.put(path(file))) }
@@ -84,14 +84,14 @@ import Testing
         try world.change(world.move(path("private"), to: path("open/below/private")))
         world.group.pass(.seconds(1))
         func versions(for user: UserName) throws -> Int? {
-            try world.ask(
+            try world.query(
                 FileVersionsQuery(of: ItemPath(from: draft.number), in: world.drive, for: user)
             ).found?.count
         }
         #expect(try versions(for: self.bob) == 0)
         #expect(try versions(for: ada) == 1)
         let trash = TrashQuery(of: world.drive, for: self.bob)
-        #expect(try world.ask(trash).found?.items == [])
+        #expect(try world.query(trash).found?.items == [])
 
         // Later versions stay visible, wherever the folder moves within the shared one.
         try world.change(world.put(ItemPath(from: draft.number), size: 6))
@@ -111,7 +111,7 @@ import Testing
         world.group.pass(.seconds(1))
         try world.change(world.move(path("private"), to: path("open/private")))
         try world.change(world.move(path("open/private/inner"), to: path("open/inner")))
-        #expect(try world.ask(TrashQuery(of: world.drive, for: self.bob)).found?.items == [])
+        #expect(try world.query(TrashQuery(of: world.drive, for: self.bob)).found?.items == [])
     }
 
     @Test(arguments: ["inbox", "inbox/secret/inner"])
@@ -122,9 +122,9 @@ import Testing
         try world.change(world.delete(path("inbox/secret/inner/old")))
         world.group.pass(.seconds(1))
         try self.share(folder, world, as: .viewer)
-        #expect(try world.ask(TrashQuery(of: world.drive, for: self.bob)).found?.items == [])
-        let found = try world.ask(ItemQuery(path(folder), in: world.drive, for: self.bob)).found
-        #expect(found?.place.folders == [])
+        #expect(try world.query(TrashQuery(of: world.drive, for: self.bob)).found?.items == [])
+        let found = try world.query(ItemQuery(path(folder), in: world.drive, for: self.bob)).found
+        #expect(found?.located.folders == [])
     }
 
     @Test func `a manager can't purge items deleted before they got access`() throws {
@@ -151,7 +151,7 @@ import Testing
         try world.change(CreateDriveLink(token, to: path("open"), in: world.drive, by: ada))
         let folder = try world.change(world.delete(path("open"))).item
         try world.change(PurgeItem(folder.number, in: world.drive, by: ada))
-        #expect(try world.ask(DriveLinkQuery(token, in: ada.slot)).found == nil)
+        #expect(try world.query(DriveLinkQuery(token, in: ada.slot)).found == nil)
         let notices = try world.group.view.shareNotices(limit: 9)
         #expect(notices.map(\.recipient) == [self.bob] && notices.allSatisfy { $0.role == nil })
     }

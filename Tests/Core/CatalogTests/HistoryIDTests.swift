@@ -22,7 +22,7 @@ import Testing
     {
         let query = ItemChangesQuery(
             below: folder, since: change, seen: [change], in: self.kept.drive, for: ada)
-        return try self.kept.ask(query) != .noSuchBucket
+        return try self.kept.query(query) != .noSuchBucket
     }
 
     @discardableResult
@@ -73,7 +73,7 @@ import Testing
         try self.kept.change(self.kept.put(path("work/plan"), if: .version(kept)))
         for version in [lost, kept] {
             let query = ItemQuery(path("work/plan"), version: version, in: ada.drive, for: ada)
-            #expect(try (self.kept.ask(query).found != nil) == (version == kept))
+            #expect(try (self.kept.query(query).found != nil) == (version == kept))
         }
     }
 

@@ -20,12 +20,13 @@ extension DriveWorld {
     fileprivate func versions(_ name: String, for subject: Subject = Subject(ada)) throws
         -> [UInt64]?
     {
-        try self.ask(FileVersionsQuery(of: path(name), in: self.drive, for: subject)).found?
+        try self.query(FileVersionsQuery(of: path(name), in: self.drive, for: subject)).found?
             .map(\.file.head.size)
     }
 
     fileprivate func trash() throws -> [String]? {
-        try self.ask(TrashQuery(of: self.drive, for: ada)).found?.items.map(\.item.name.description)
+        try self.query(TrashQuery(of: self.drive, for: ada)).found?.items.map(
+            \.item.name.description)
     }
 }
 
@@ -218,7 +219,7 @@ extension DriveWorld {
         try source.change(SetGrant(.uploader, to: eve, on: path("d"), in: source.drive, by: ada))
         try source.save("d/a", 3)
         let versions = unwrap(
-            try source.ask(
+            try source.query(
                 FileVersionsQuery(
                     of: path("d/a"), in: source.drive, for: ada, includesReaders: true)
             ).found)
@@ -269,7 +270,7 @@ extension DriveWorld {
         #expect(pages > 1)
         for number in 0..<250 {
             let link = DriveLinkQuery(UsersTests.token(UInt8(number)), in: ada.slot)
-            #expect(try (world.ask(link).found == nil) == (number % 2 == 0))
+            #expect(try (world.query(link).found == nil) == (number % 2 == 0))
         }
     }
 }

@@ -55,7 +55,7 @@ import Testing
     }
 
     private func entries() throws -> [Inbox.Entry] {
-        unwrap(try self.world.ask(InboxQuery(of: ada)).found).entries
+        unwrap(try self.world.query(InboxQuery(of: ada)).found).entries
     }
 
     @Test func `an ordinary write queues nothing`() throws {

@@ -19,7 +19,7 @@ private final class LargestAnswers {
     init() throws { self.rows = try LargestRows() }
 
     /// - Parameter copies: How many rows each scan finds, or `nil` for the stored rows.
-    private func ask<Q: Query>(
+    private func query<Q: Query>(
         _ query: Q, copies: Int?, in group: CatalogGroup? = nil
     ) throws -> (answer: Q.Answer, sizeBytes: Int) {
         self.asked.append(Q.self)
@@ -41,7 +41,7 @@ private final class LargestAnswers {
     func page<Q: Query>(
         _ query: Q, copies: Int? = CatalogLimits.itemPage + 1, hasMore: (Q.Answer) -> Bool
     ) throws {
-        let (answer, sizeBytes) = try self.ask(query, copies: copies)
+        let (answer, sizeBytes) = try self.query(query, copies: copies)
         let isCut = hasMore(answer)
         #expect(isCut && (1_000...Self.maxPageBytes).contains(sizeBytes), "\(Q.self): \(sizeBytes)")
     }
@@ -50,7 +50,7 @@ private final class LargestAnswers {
     func list<Q: Query>(
         _ query: Q, limit: Int, in group: CatalogGroup? = nil, count: (Q.Answer) -> Int?
     ) throws {
-        let found = count(try self.ask(query, copies: limit, in: group).answer)
+        let found = count(try self.query(query, copies: limit, in: group).answer)
         #expect(found == limit, "\(Q.self)")
     }
 
@@ -58,7 +58,7 @@ private final class LargestAnswers {
     func files<Q: Query>(_ first: Q, _ read: (Q.Answer) -> (items: [Item], next: Q?)) throws {
         var (next, pages) = (Optional(first), [[ItemNumber]]())
         while let query = next, pages.count < 100 {
-            let (answer, sizeBytes) = try self.ask(query, copies: nil)
+            let (answer, sizeBytes) = try self.query(query, copies: nil)
             #expect(sizeBytes <= Self.maxPageBytes, "\(Q.self)")
             let page = read(answer)
             pages.append(page.items.map(\.number))
@@ -67,7 +67,7 @@ private final class LargestAnswers {
         #expect(pages.count > 1 && pages.joined().sorted() == self.rows.files.sorted(), "\(Q.self)")
     }
 
-    func askAboutFolder() throws {
+    func queryFolder() throws {
         let (drive, number) = (ada.drive, self.rows.folder)
         let (folder, start) = (ItemPath(from: number), VersionID(rawValue: 0))
         try self.files(ChildrenQuery(of: folder, in: drive, for: ada)) { page in
@@ -96,17 +96,17 @@ private final class LargestAnswers {
             }
             return (items, page.next.isEmpty ? nil : next)
         }
-        var search = SearchQuery(SearchTerms(), below: [number], in: drive, for: ada)
+        var search = SearchQuery(SearchOptions(), below: [number], in: drive, for: ada)
         try self.files(search) { page in
             search.after = page.results.next
-            return (page.results.map(\.place.item), page.results.hasMore ? search : nil)
+            return (page.results.map(\.located.item), page.results.hasMore ? search : nil)
         }
         let history = HistoryQuery(
             below: number, since: Timestamp(milliseconds: 0), in: drive, for: ada)
         try self.page(history, copies: nil) { !$0.next.isEmpty }
     }
 
-    func askAboutDrive() throws {
+    func queryDrive() throws {
         let (drive, file) = (ada.drive, ItemPath(from: self.rows.files[0]))
         let item = DriveItem(file.start, in: drive)
         let wanted = Array(repeating: ContentsQuery.File(file.start), count: ContentsQuery.maxFiles)
@@ -131,7 +131,7 @@ private final class LargestAnswers {
         try self.list(locks, limit: CatalogLimits.locksPerDrive) { $0.below.count }
     }
 
-    func askAboutBuckets() throws {
+    func queryBuckets() throws {
         let upload = self.rows.upload
         try self.page(BucketsQuery(ListBuckets(owner: nil)), hasMore: \.rows.hasMore)
         try self.page(ObjectsQuery(ListObjects(bucket: photos)), hasMore: \.hasMore)
@@ -149,7 +149,7 @@ private final class LargestAnswers {
         }
     }
 
-    func askAboutCluster() throws {
+    func queryCluster() throws {
         let (limit, system) = (CatalogLimits.chunksPerSweep, self.rows.system)
         try self.page(UsersQuery(), hasMore: \.rows.hasMore)
         try self.page(TeamsQuery(), hasMore: \.rows.hasMore)
@@ -186,10 +186,10 @@ private final class LargestAnswers {
 
     @Test func `the largest answer to every query fits the transport`() throws {
         let answers = try LargestAnswers()
-        try answers.askAboutFolder()
-        try answers.askAboutDrive()
-        try answers.askAboutBuckets()
-        try answers.askAboutCluster()
+        try answers.queryFolder()
+        try answers.queryDrive()
+        try answers.queryBuckets()
+        try answers.queryCluster()
         let covered = Set(answers.asked.map { "\($0)" } + Self.lookups)
         #expect(QueryTable.queries.map { "\($0)" }.filter { !covered.contains($0) } == [])
     }
@@ -214,7 +214,7 @@ private final class LargestAnswers {
         }
         let list = ListObjects(bucket: world.drive, prefix: Array(prefix.utf8), delimiter: [0x2f])
         #expect(
-            try world.ask(PathsQuery(list, for: ada)).found?.commonPrefixes == [
+            try world.query(PathsQuery(list, for: ada)).found?.commonPrefixes == [
                 Array("\(prefix)a/".utf8)
             ])
     }

@@ -124,7 +124,7 @@ struct LargestRows {
             token, to: file, in: self.drive, by: self.writer, label: Self.label,
             lifetimeSeconds: 60, password: UsersTests.password)
         (link.title, link.encryptedSecret) = (Self.label, Self.bytes(128))
-        link.terms.maxDownloads = UInt32(CatalogLimits.downloadsPerLink)
+        link.options.maxDownloads = UInt32(CatalogLimits.downloadsPerLink)
         try self.world.change(link)
         try self.send(
             (0..<UInt64(CatalogLimits.downloadsPerLink)).map {
@@ -133,10 +133,10 @@ struct LargestRows {
                     by: token, in: self.drive.slot)
             })
         try self.world.change(self.world.put(path("locked/file"), createsParents: true))
-        let terms = Lock.Terms(owner: Self.text(CatalogLimits.lockOwnerBytes))
+        let options = Lock.Options(owner: Self.text(CatalogLimits.lockOwnerBytes))
         try self.world.send(
             LockItem(
-                .new(DriveSamples.lockToken, terms), on: path("locked/file"), in: self.drive,
+                .new(DriveSamples.lockToken, options), on: path("locked/file"), in: self.drive,
                 by: ada, seconds: 60))
         // Only the last grant remains, so that it is the one that is repeated.
         try self.world.change(
@@ -161,7 +161,7 @@ struct LargestRows {
         var session = CreateUserSession(
             user: ada, token: UsersTests.token(1), label: Self.label, lifetimeSeconds: 60,
             password: UsersTests.password.sha256)
-        session.terms.origin = Self.origin
+        session.options.origin = Self.origin
         try self.world.send(session)
         var job = DriveSamples.job(of: ada, 5)
         job.state = .failed(reason: Self.text(CatalogLimits.jobReasonBytes))

@@ -32,7 +32,7 @@ import Testing
         by subject: Subject? = nil, seconds: UInt32 = 60
     ) throws -> DriveRefusal? {
         let request = LockItem.Request.new(
-            Self.token(number), Lock.Terms(isDeep: deep, isShared: shared))
+            Self.token(number), Lock.Options(isDeep: deep, isShared: shared))
         let outcome = try self.world.send(
             LockItem(
                 request, on: path(text), in: self.drive, by: subject ?? Subject(self.bob),
@@ -76,7 +76,7 @@ import Testing
 
     private func locks(_ text: String = "") throws -> [Lock] {
         let query = LocksQuery(path(text), in: self.drive, for: ada, at: self.world.group.time)
-        let found = unwrap(try self.world.ask(query).found)
+        let found = unwrap(try self.world.query(query).found)
         return found.covering + found.below
     }
 
@@ -137,7 +137,7 @@ import Testing
         try self.grant(.uploader, to: eve)
         try self.lock(locked, deep: deep)
         let query = LocksQuery(path("top"), in: self.drive, for: ada, at: self.world.group.time)
-        let top = unwrap(try self.world.ask(query).found).place.item.number
+        let top = unwrap(try self.world.query(query).found).located.item.number
         let expected: DriveRefusal? = locked == "top" ? .locked : nil
         for text in ["in/a", "in/new", "missing/new"] {
             let file = self.world.file(path(text), size: 3)

@@ -14,8 +14,8 @@ import Testing
         var create = CreateUserSession(
             user: ada, token: Self.login, label: "phone",
             lifetimeSeconds: LoginApproval.lifetimeSeconds, password: UsersTests.password.sha256)
-        create.terms.purpose = .pendingSession
-        create.terms.scope = .allFiles
+        create.options.purpose = .pendingSession
+        create.options.scope = .allFiles
         return create
     }
 
@@ -24,7 +24,7 @@ import Testing
     }
 
     private func session(_ token: TokenHash, _ world: DriveWorld) throws -> UserSession? {
-        try world.ask(UserSessionQuery(token, in: ada.slot)).found?.session
+        try world.query(UserSessionQuery(token, in: ada.slot)).found?.session
     }
 
     @Test func `a pending session authenticates nothing, and is claimed once`() throws {
@@ -36,7 +36,7 @@ import Testing
         let session = try #require(try self.session(UsersTests.token(1), world))
         #expect(session.label == "phone" && session.scope == .allFiles)
         #expect(session.expires == session.created + .seconds(86_400))
-        #expect(try world.ask(UserSessionsQuery(of: ada)).found == [session])
+        #expect(try world.query(UserSessionsQuery(of: ada)).found == [session])
     }
 
     @Test func `a node can neither take over nor replace a usable session`() throws {
@@ -59,10 +59,10 @@ import Testing
         try world.send(Self.pendingSignIn)
         #expect(try world.send(ApproveLogin(Self.login, by: ada)) == .loginApproved)
         #expect(try world.send(ApproveLogin(Self.login, by: user("bob"))) == .approvedByAnotherUser)
-        #expect(try world.ask(LoginApprovalQuery(Self.login)).found?.user == ada)
+        #expect(try world.query(LoginApprovalQuery(Self.login)).found?.user == ada)
         world.group.pass(.seconds(Int64(LoginApproval.lifetimeSeconds)))
         #expect(try world.send(Self.claim(1)) == .noPendingSession)
         try world.expireRows()
-        #expect(try world.ask(LoginApprovalQuery(Self.login)).found == nil)
+        #expect(try world.query(LoginApprovalQuery(Self.login)).found == nil)
     }
 }

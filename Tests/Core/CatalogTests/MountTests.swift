@@ -7,7 +7,7 @@ import Wire
     private let none = DriveSamples.noMounts
 
     private func table(_ world: DriveWorld) throws -> MountTable {
-        unwrap(try world.ask(MountsQuery(of: ada)).found)
+        unwrap(try world.query(MountsQuery(of: ada)).found)
     }
 
     @Test func `one of two concurrent changes to a user's mounts is refused`() throws {

@@ -26,30 +26,31 @@ import Wire
         let group = try self.system()
         var epochs: [UInt64?] = []
         for source in ["monday", "monday", "tuesday"] {
-            _ = try group.decide(RecordRestore(source: source, isFinished: false))
+            _ = try group.propose(RecordRestore(source: source, isFinished: false))
             epochs.append(try RestoreQuery().answer(from: group.view).found?.epoch.rawValue)
         }
         #expect(epochs == [2, 2, 3])
-        #expect(try group.decide(RecordRestore(source: "monday", isFinished: true)) == .slotsBusy)
+        #expect(try group.propose(RecordRestore(source: "monday", isFinished: true)) == .slotsBusy)
     }
 
     @Test func `restores and slot moves exclude each other`() throws {
         let group = try self.system()
         let move = MoveSlots(slots: .all, to: GroupID(1))
-        _ = try group.decide(RecordRestore(source: "monday", isFinished: false))
-        #expect(try group.decide(move) == .moveInProgress(Epoch(2)))
-        _ = try group.decide(RecordRestore(source: "monday", isFinished: true))
-        _ = try group.decide(move)
-        #expect(try group.decide(RecordRestore(source: "tuesday", isFinished: false)) == .slotsBusy)
+        _ = try group.propose(RecordRestore(source: "monday", isFinished: false))
+        #expect(try group.propose(move) == .moveInProgress(Epoch(2)))
+        _ = try group.propose(RecordRestore(source: "monday", isFinished: true))
+        _ = try group.propose(move)
+        #expect(
+            try group.propose(RecordRestore(source: "tuesday", isFinished: false)) == .slotsBusy)
     }
 
     @Test func `a bucket, a user or the administrator's first folder keeps slots in use`() throws {
-        #expect(try CatalogGroup.withBucket().decide(Self.vacate) == .inUse)
+        #expect(try CatalogGroup.withBucket().propose(Self.vacate) == .inUse)
         let admin = try DriveWorld(owner: .firstAdministrator)
         try admin.change(admin.makeFolder(path("plans")))
         for world in [admin, try DriveWorld()] {
             let slots = SlotRange(first: world.owner.slot, last: world.owner.slot)
-            #expect(try world.group.decide(VacateSlots(slots: slots, epoch: Epoch(5))) == .inUse)
+            #expect(try world.group.propose(VacateSlots(slots: slots, epoch: Epoch(5))) == .inUse)
             #expect(try world.item(ItemPath()) != nil)
         }
     }
@@ -57,12 +58,12 @@ import Wire
     @Test func `vacated slots have no owner, and a late duplicate leaves restored ones`() throws {
         let (group, slot) = (try DriveWorld(owner: .firstAdministrator).group, user("admin").slot)
         let (slots, epoch) = (SlotRange(first: slot, last: slot), Epoch(5))
-        #expect(try group.decide(VacateSlots(slots: slots, epoch: epoch)) == .vacant)
+        #expect(try group.propose(VacateSlots(slots: slots, epoch: epoch)) == .vacant)
         #expect(try group.view.ownedSlots() == SlotTally())
-        _ = try group.decide(ClearImport(slots: slots, epoch: epoch))
-        #expect(try group.decide(AdoptSlots(slots: slots, epoch: epoch)) == .slotsAdopted(epoch))
-        #expect(try group.decide(VacateSlots(slots: slots, epoch: epoch)) == .restored)
-        #expect(try group.decide(VacateSlots(slots: slots, epoch: Epoch(4))) == .slotsBusy)
+        _ = try group.propose(ClearImport(slots: slots, epoch: epoch))
+        #expect(try group.propose(AdoptSlots(slots: slots, epoch: epoch)) == .slotsAdopted(epoch))
+        #expect(try group.propose(VacateSlots(slots: slots, epoch: epoch)) == .restored)
+        #expect(try group.propose(VacateSlots(slots: slots, epoch: Epoch(4))) == .slotsBusy)
         #expect(try group.view.ownedSlots() == SlotTally(slots))
     }
 }
@@ -97,11 +98,11 @@ import Wire
         for slot in Set(restored.compactMap(\.name.slot)).sorted() {
             let (slots, epoch) = (SlotRange(first: slot, last: slot), Epoch(2))
             let batch = restored.filter { $0.name.slot == slot }.map(Self.imported)
-            _ = try target.decide(ClearImport(slots: slots, epoch: epoch))
-            let outcome = try target.decide(
+            _ = try target.propose(ClearImport(slots: slots, epoch: epoch))
+            let outcome = try target.propose(
                 ImportRows(slots: slots, epoch: epoch, batch: 0, rows: batch))
             #expect(outcome == .rowsImported(batches: 1))
-            _ = try target.decide(
+            _ = try target.propose(
                 AdoptSlots(
                     slots: slots, epoch: epoch, versionFloor: plan.versionFloor, clock: survey.clock
                 ))
@@ -133,7 +134,7 @@ import Wire
     /// Returns the roles in a user's list of shares, after all notices are delivered.
     private func shares(of name: UserName, in group: CatalogGroup) throws -> [DriveRole?] {
         for notice in try group.view.shareNotices(limit: 9) {
-            _ = try group.decide(RecordShare(notice))
+            _ = try group.propose(RecordShare(notice))
         }
         return unwrap(try SharesQuery(with: name).answer(from: group.view).found).map(\.notice.role)
     }
@@ -142,7 +143,7 @@ import Wire
     private func share(_ role: DriveRole?, in world: DriveWorld) throws -> ShareNotice {
         try world.change(SetGrant(role, to: self.bob, on: path("plans"), in: ada.drive, by: ada))
         let notice = unwrap(try world.group.view.shareNotices(limit: 1).first)
-        _ = try world.group.decide(ConfirmNotice(notice))
+        _ = try world.group.propose(ConfirmNotice(notice))
         return notice
     }
 
@@ -152,8 +153,7 @@ import Wire
         return world
     }
 
-    @Test func `a drive gets a new life, and change numbers above those of the old cluster`() throws
-    {
+    @Test func `a drive gets a new restore generation, and higher change numbers`() throws {
         let old = try self.worldWithFolder()
         let new = try DriveWorld(try self.restored(old.group))
         #expect(try new.item(path("plans")) == old.item(path("plans")))
@@ -187,9 +187,9 @@ import Wire
     ) throws {
         let (users, teams) = (try DriveWorld().group, CatalogGroup())
         try teams.own([self.crew.slot])
-        _ = try teams.decide(CreateTeam(self.crew, wrappedKey: [1], quotaBytes: nil))
-        if isInRow { _ = try users.decide(SetMembership(of: ada, in: self.crew, as: .editor)) }
-        if isListed { _ = try teams.decide(SetTeamMember(ada, as: .manager, in: self.crew)) }
+        _ = try teams.propose(CreateTeam(self.crew, wrappedKey: [1], quotaBytes: nil))
+        if isInRow { _ = try users.propose(SetMembership(of: ada, in: self.crew, as: .editor)) }
+        if isListed { _ = try teams.propose(SetTeamMember(ada, as: .manager, in: self.crew)) }
         let view = try self.restored(users, teams).view
         let roles: [DriveRole] = isInRow && isListed ? [.editor] : []
         #expect(try view.users.user(ada)?.teams.map(\.role) == roles)
@@ -207,10 +207,10 @@ import Wire
     func `the list of shares follows the drive's older grants`(isGranted: Bool) throws {
         let (older, later) = (try self.worldWithFolder(), try self.worldWithFolder())
         let recipient = try DriveWorld(owner: self.bob).group
-        _ = try recipient.decide(RecordShare(try self.share(.editor, in: later)))
+        _ = try recipient.propose(RecordShare(try self.share(.editor, in: later)))
         if isGranted {
             _ = try self.share(.editor, in: older)
-            _ = try recipient.decide(RecordShare(try self.share(nil, in: later)))
+            _ = try recipient.propose(RecordShare(try self.share(nil, in: later)))
         }
         let new = try self.restored(older.group, recipient)
         #expect(try self.shares(of: self.bob, in: new) == (isGranted ? [.editor] : []))
@@ -221,8 +221,8 @@ import Wire
         let folder = try self.share(.editor, in: old).item.number
         let new = try DriveWorld(try self.restored(old.group))
         let query = ItemQuery(ItemPath(from: folder), in: ada.drive, for: self.bob)
-        #expect(try old.ask(query).found != nil)
-        #expect(try new.ask(query).found == nil)
+        #expect(try old.query(query).found != nil)
+        #expect(try new.query(query).found == nil)
     }
 
     @Test func `a running move fails, so that it does not delete its source`() throws {
@@ -233,21 +233,21 @@ import Wire
             target: root, name: unwrap(ItemName("copy")), isMove: true, totalItems: 9, totalBytes: 9
         )
         try old.send(RecordJob(job, known: job.updated))
-        let jobs = try DriveWorld(try self.restored(old.group)).ask(JobsQuery(of: ada)).found
+        let jobs = try DriveWorld(try self.restored(old.group)).query(JobsQuery(of: ada)).found
         #expect(jobs?.map { $0.state == .running } == [false])
     }
 
     @Test func `a bucket that the backup lacks does not use up its owner's quota`() throws {
         let old = try DriveWorld(quotaBytes: 100)
         #expect(
-            try old.group.decide(ChargeBucket(photos, sizeBytes: 99, to: ada)) == .bucketCharged)
+            try old.group.propose(ChargeBucket(photos, sizeBytes: 99, to: ada)) == .bucketCharged)
         let new = try DriveWorld(try self.restored(old.group))
         try new.change(new.put(path("file"), size: 50))
     }
 }
 
 extension CatalogGroup {
-    func decide<C: Command>(_ command: C) throws -> C.Outcome {
+    func propose<C: Command>(_ command: C) throws -> C.Outcome {
         try unwrap(try self.apply(operation: AnyCommand(command))).outcome(of: C.self)
     }
 }

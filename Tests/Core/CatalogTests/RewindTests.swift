@@ -45,7 +45,7 @@ extension DriveWorld {
         repeat {
             let query = HistoryQuery(
                 below: top, since: time, in: self.drive, for: user, start: start)
-            let page = unwrap(try self.ask(query).found)
+            let page = unwrap(try self.query(query).found)
             history.add(page)
             start = page.next
         } while !start.isEmpty
@@ -99,8 +99,8 @@ extension DriveWorld {
         case 6, 7: outcome = try self.send(self.move(item, to: path(name, from: .none)))
         default: outcome = try self.send(self.move(item, to: target, replaces: true))
         }
-        if case .itemChanged(let place) = outcome, !items.contains(place.item.number) {
-            items.append(place.item.number)
+        if case .itemChanged(let located) = outcome, !items.contains(located.item.number) {
+            items.append(located.item.number)
         }
     }
 }
@@ -296,7 +296,7 @@ extension RewindPlan {
                 var query = HistoryQuery(
                     below: shared, since: start, in: world.drive, for: user, start: next)
                 query.listsOverwrites = true
-                let page = unwrap(try world.ask(query).found)
+                let page = unwrap(try world.query(query).found)
                 activity.add(page, after: start)
                 next = page.next
             } while !next.isEmpty

@@ -79,7 +79,8 @@ import Wire
     @Test func `an administrator's old session may propose only what any user's may`() throws {
         let world = try DriveWorld()
         try world.group.apply(operation: UsersTests.signIn(1))
-        let found = unwrap(try world.ask(UserSessionQuery(UsersTests.token(1), in: ada.slot)).found)
+        let found = unwrap(
+            try world.query(UserSessionQuery(UsersTests.token(1), in: ada.slot)).found)
         func allowed(isAdministrator: Bool, age: Duration) throws -> [Bool] {
             var user = found.user
             user.isAdministrator = isAdministrator

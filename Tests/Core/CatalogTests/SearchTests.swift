@@ -20,8 +20,8 @@ private final class Searcher {
         try self.world.change(self.world.put(path(file), createsParents: true))
     }
 
-    func query(_ terms: SearchTerms = SearchTerms()) -> SearchQuery {
-        SearchQuery(terms, below: [.root], in: self.world.drive, for: ada)
+    func query(_ options: SearchOptions = SearchOptions()) -> SearchQuery {
+        SearchQuery(options, below: [.root], in: self.world.drive, for: ada)
     }
 
     func step(_ query: SearchQuery) throws -> SearchPage? {
@@ -36,8 +36,8 @@ private final class Searcher {
         throw DriveWorld.Refused()
     }
 
-    func names(_ terms: SearchTerms) throws -> [String] {
-        try self.page(self.query(terms)).results.map(\.place.item.name.description)
+    func names(_ options: SearchOptions) throws -> [String] {
+        try self.page(self.query(options)).results.map(\.located.item.name.description)
     }
 }
 
@@ -56,39 +56,39 @@ private final class Searcher {
     func `words match in any order, without case or accents`(
         text: String, name: String, isFound: Bool
     ) throws {
-        #expect(try Searcher([name]).names(SearchTerms(text)) == (isFound ? [name] : []))
+        #expect(try Searcher([name]).names(SearchOptions(text)) == (isFound ? [name] : []))
     }
 
     @Test func `whole names come first, then beginnings of words, and then newer files`() throws {
         let searcher = try Searcher(["tax.pdf", "old taxes", "new_taxes", "syntax"])
         #expect(
-            try searcher.names(SearchTerms("tax"))
+            try searcher.names(SearchOptions("tax"))
                 == ["tax.pdf", "new_taxes", "old taxes", "syntax"])
     }
 
     @Test func `types and dates filter the results`() throws {
         let searcher = try Searcher(["a.JPG", "b.pdf", "c.mov"])
-        var terms = SearchTerms()
-        terms.types = [.image, .video]
-        #expect(try searcher.names(terms) == ["c.mov", "a.JPG"])
-        terms.types = []
-        terms.from = try searcher.world.item(path("b.pdf"))?.modified
-        terms.until = try searcher.world.item(path("c.mov"))?.modified
-        #expect(try searcher.names(terms) == ["b.pdf"])
+        var options = SearchOptions()
+        options.types = [.image, .video]
+        #expect(try searcher.names(options) == ["c.mov", "a.JPG"])
+        options.types = []
+        options.from = try searcher.world.item(path("b.pdf"))?.modified
+        options.until = try searcher.world.item(path("c.mov"))?.modified
+        #expect(try searcher.names(options) == ["b.pdf"])
     }
 
     @Test func `a photo moves to its date taken once it has a thumbnail`() throws {
         let searcher = try Searcher(["a.jpg", "b.jpg"])
-        var terms = SearchTerms()
-        terms.order = .taken
-        #expect(try searcher.names(terms) == ["b.jpg", "a.jpg"])
+        var options = SearchOptions()
+        options.order = .taken
+        #expect(try searcher.names(options) == ["b.jpg", "a.jpg"])
         let manifest = unwrap(try searcher.world.item(path("b.jpg"))?.file).head.manifest
         try searcher.world.send(
             StoreThumbnail(
                 nil, taken: Timestamp(milliseconds: 5), of: manifest, in: searcher.world.drive))
-        #expect(try searcher.names(terms) == ["a.jpg", "b.jpg"])
+        #expect(try searcher.names(options) == ["a.jpg", "b.jpg"])
         try searcher.add("b.jpg")
-        #expect(try searcher.names(terms) == ["b.jpg", "a.jpg"])
+        #expect(try searcher.names(options) == ["b.jpg", "a.jpg"])
     }
 
     @Test func `counts and pages cover only what the user can read`() throws {
@@ -100,18 +100,18 @@ private final class Searcher {
         let tops = try ["", "x/open", "inbox", "5", "6"].map {
             unwrap(try world.item(path($0))).number
         }
-        var query = SearchQuery(SearchTerms(), below: tops, in: world.drive, for: bob)
+        var query = SearchQuery(SearchOptions(), below: tops, in: world.drive, for: bob)
         (query.includesTops, query.limit) = (true, 2)
         var found: [String] = []
         for hasMore in [true, true, false] {
             let page = try searcher.page(query)
             #expect(page.total == 5 && page.results.hasMore == hasMore)
-            #expect(page.results.allSatisfy { $0.place.folders.isEmpty })
-            found += page.results.map { "\($0.place.item.name) \($0.place.role)" }
+            #expect(page.results.allSatisfy { $0.located.folders.isEmpty })
+            found += page.results.map { "\($0.located.item.name) \($0.located.role)" }
             query.after = page.results.last?.position
         }
         #expect(found == ["5 editor", "3 viewer", "2 viewer", "1 viewer", "open viewer"])
-        let stranger = SearchQuery(SearchTerms(), below: tops, in: world.drive, for: user("eve"))
+        let stranger = SearchQuery(SearchOptions(), below: tops, in: world.drive, for: user("eve"))
         #expect(try searcher.step(stranger) == nil)
     }
 
@@ -127,7 +127,7 @@ private final class Searcher {
         let searcher = try Searcher((0..<20).map { "\($0)" }, capacityBytes: 4_000)
         #expect(try searcher.page(searcher.query()).total == 20)
         let other = try DriveWorld(searcher.world.group, owner: user("bob"))
-        let query = SearchQuery(SearchTerms(), below: [.root], in: other.drive, for: other.owner)
+        let query = SearchQuery(SearchOptions(), below: [.root], in: other.drive, for: other.owner)
         #expect(try searcher.page(query).status == .ready)
         #expect(searcher.cache.sizeBytes < 2_000, "the first index was evicted")
         for number in 20..<50 { try searcher.add("\(number)") }
@@ -139,26 +139,26 @@ private final class Searcher {
         let searcher = try Searcher(capacityBytes: 1 << 24, rowsPerQuery: Int(seed) * 60)
         let world = searcher.world
         var fuzzer = try DriveFuzzer(world, seed: seed)
-        var terms = SearchTerms()
-        terms.order = .updated
+        var options = SearchOptions()
+        options.order = .updated
         for step in 1...60 {
             try fuzzer.step()
-            _ = try searcher.step(searcher.query(terms))
+            _ = try searcher.step(searcher.query(options))
             guard step.isMultiple(of: 6) else { continue }
             let tree = TreeQuery(below: ItemPath(), in: world.drive, for: ada)
-            let items = unwrap(try world.ask(tree).found).items.sorted {
+            let items = unwrap(try world.query(tree).found).items.sorted {
                 ($0.updated, $0.number) > ($1.updated, $1.number)
             }
-            let page = try searcher.page(searcher.query(terms))
+            let page = try searcher.page(searcher.query(options))
             #expect(page.total == items.count)
-            #expect(page.results.map(\.place.item) == Array(items.prefix(CatalogLimits.listPage)))
+            #expect(page.results.map(\.located.item) == Array(items.prefix(CatalogLimits.listPage)))
         }
     }
 
     @Test func `renames, moves, deletions and restores show in the next search`() throws {
         let searcher = try Searcher(["a/old", "a/b/gone", "c/kept"])
         let world = searcher.world
-        func names() throws -> [String] { try searcher.names(SearchTerms()).sorted() }
+        func names() throws -> [String] { try searcher.names(SearchOptions()).sorted() }
         #expect(try names() == ["a", "b", "c", "gone", "kept", "old"])
         try world.change(world.move(path("a/old"), to: path("a/b/new")))
         try world.change(world.delete(path("a/b/gone")))
@@ -166,6 +166,6 @@ private final class Searcher {
         #expect(try names() == ["c", "kept"])
         try world.change(world.move(ItemPath(from: folder), to: path("c/a")))
         #expect(try names() == ["a", "b", "c", "kept", "new"])
-        #expect(try searcher.names(SearchTerms("old")) == [])
+        #expect(try searcher.names(SearchOptions("old")) == [])
     }
 }

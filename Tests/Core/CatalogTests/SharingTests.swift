@@ -15,7 +15,7 @@ import Testing
     private func find(
         _ path: ItemPath, _ world: DriveWorld, version: VersionID? = nil
     ) throws -> QueryResult<FoundItem> {
-        try world.ask(ItemQuery(path, version: version, in: world.drive, for: self.bob))
+        try world.query(ItemQuery(path, version: version, in: world.drive, for: self.bob))
     }
 
     @Test func `a role applies to a folder and its descendants, and to nothing else`() throws {
@@ -29,7 +29,7 @@ import Testing
         let found = unwrap(try self.find(path("secret/plans/a"), world).found)
         #expect(found.role == .viewer)
         // The names of the ancestors stay hidden.
-        #expect(found.place.top == plans && found.place.folders.isEmpty)
+        #expect(found.located.top == plans && found.located.folders.isEmpty)
         for hidden in ["", "secret", "secret/b", "secret/none"] {
             #expect(try self.find(path(hidden), world) == .absent, "\(hidden)")
         }
@@ -67,20 +67,20 @@ import Testing
         try world.change(self.grant(.editor, on: path("a"), world))
         world.group.pass(.seconds(1))
         let trash = TrashQuery(of: world.drive, for: self.bob)
-        #expect(try world.ask(trash).found?.items == [])
+        #expect(try world.query(trash).found?.items == [])
         #expect(try self.find(ItemPath(from: first.number), world) == .absent)
         let version = unwrap(letter.file).head.version
         #expect(try self.find(path("a/letter"), world, version: version) == .absent)
         let changes = ItemChangesQuery(
             below: path("a"), since: since, in: world.drive, for: self.bob)
-        #expect(try world.ask(changes).found?.isComplete == false)
+        #expect(try world.query(changes).found?.isComplete == false)
         let restore = MoveItem(
             ItemPath(from: first.number), to: path("a/old"), in: world.drive, by: self.bob)
         #expect(try world.send(restore) == .driveRefused(.noSuchItem))
 
         try world.change(world.put(path("a/new")))
         try world.change(world.delete(path("a/new")))
-        #expect(try world.ask(trash).found?.items.map(\.item.name) == [name("new")])
+        #expect(try world.query(trash).found?.items.map(\.item.name) == [name("new")])
     }
 
     @Test func `only managers can share, and any recipient can leave`() throws {
@@ -97,12 +97,12 @@ import Testing
         try world.change(self.grant(.manager, on: path("a"), world))
         try world.change(self.grant(.viewer, on: path("a/b"), world, by: self.bob, to: eve))
         let grants = unwrap(
-            try world.ask(GrantsQuery(on: path("a/b"), in: world.drive, for: self.bob)).found)
+            try world.query(GrantsQuery(on: path("a/b"), in: world.drive, for: self.bob)).found)
         #expect(grants.map(\.recipient) == [self.bob, eve])
         #expect(
-            try world.ask(GrantsQuery(on: path("a/b"), in: world.drive, for: eve)) == .absent)
+            try world.query(GrantsQuery(on: path("a/b"), in: world.drive, for: eve)) == .absent)
         try world.change(self.grant(nil, on: path("a/b"), world, by: eve, to: eve))
-        #expect(try world.ask(ItemQuery(path("a/b"), in: world.drive, for: eve)) == .absent)
+        #expect(try world.query(ItemQuery(path("a/b"), in: world.drive, for: eve)) == .absent)
     }
 
     @Test func `a notice reaches the recipient once, and a late one changes nothing`() throws {
@@ -115,7 +115,7 @@ import Testing
         let last = unwrap(try world.group.view.shareNotices(limit: 9).first)
         #expect(first.role == .viewer && last.role == nil)
         func shares() throws -> [Share] {
-            unwrap(try other.ask(SharesQuery(with: self.bob)).found?.items)
+            unwrap(try other.query(SharesQuery(with: self.bob)).found?.items)
         }
         #expect(try other.send(RecordShare(first)) == .shareRecorded)
         #expect(try shares().map(\.revoked) == [nil])
@@ -144,7 +144,7 @@ import Testing
         try world.change(self.grant(.editor, on: path("a"), world))
         try world.send(
             LockItem(
-                .new(DriveSamples.lockToken, Lock.Terms()), on: path("a"), in: world.drive,
+                .new(DriveSamples.lockToken, Lock.Options()), on: path("a"), in: world.drive,
                 by: self.bob, seconds: 600))
         world.group.pass(.seconds(61))
         try world.change(world.put(path("b")))
@@ -153,7 +153,7 @@ import Testing
 
         try world.expireRows()
         try world.change(world.put(path("a")))
-        #expect(try world.ask(GrantsQuery(on: nil, in: world.drive, for: ada)).found?.items == [])
+        #expect(try world.query(GrantsQuery(on: nil, in: world.drive, for: ada)).found?.items == [])
         #expect(try world.group.view.shareNotices(limit: 9).map(\.role) == [nil])
     }
 
@@ -179,7 +179,7 @@ import Testing
         try world.change(DeleteItem(path("top/secret"), in: world.drive, by: ada))
         world.group.pass(.seconds(1))
         try world.change(self.grant(.viewer, on: path("top"), world))
-        #expect(try self.find(ItemPath(from: file.number), world).found?.place.folders == [])
+        #expect(try self.find(ItemPath(from: file.number), world).found?.located.folders == [])
     }
 
     @Test func `managers can't extend their own access`() throws {
@@ -194,7 +194,7 @@ import Testing
             own.expires = NewSetting(nil)
             try world.change(own)
         }
-        let grants = unwrap(try world.ask(GrantsQuery(on: nil, in: world.drive, for: ada)).found)
+        let grants = unwrap(try world.query(GrantsQuery(on: nil, in: world.drive, for: ada)).found)
         #expect(grants.map(\.grant.expires) == [end, end])
     }
 
@@ -208,7 +208,7 @@ import Testing
                     lifetimeSeconds: seconds))
         }
         func opens(_ number: UInt8) throws -> Bool {
-            try world.ask(DriveLinkQuery(UsersTests.token(number), in: ada.slot)).found != nil
+            try world.query(DriveLinkQuery(UsersTests.token(number), in: ada.slot)).found != nil
         }
         try make(1, seconds: 60)
         try make(2, seconds: nil)
@@ -218,10 +218,10 @@ import Testing
         #expect(try !opens(1) && opens(2))
         try world.expireRows()
         let links = DriveLinksQuery(to: path("a"), in: world.drive, for: ada)
-        #expect(try world.ask(links).found?.map(\.token) == [UsersTests.token(2)])
+        #expect(try world.query(links).found?.map(\.token) == [UsersTests.token(2)])
         let all = AllDriveLinksQuery(in: world.drive, for: ada)
-        #expect(try world.ask(all).found?.map(\.token) == [UsersTests.token(2)])
-        #expect(try world.ask(AllDriveLinksQuery(in: world.drive, for: self.bob)) == .absent)
+        #expect(try world.query(all).found?.map(\.token) == [UsersTests.token(2)])
+        #expect(try world.query(AllDriveLinksQuery(in: world.drive, for: self.bob)) == .absent)
         let token = UsersTests.token(2)
         #expect(
             try world.send(DeleteDriveLink(token, in: world.drive, by: self.bob)) == .noSuchLink)
@@ -238,7 +238,7 @@ import Testing
                 token, to: path("a"), in: world.drive, by: ada, label: "first",
                 lifetimeSeconds: 60, password: UsersTests.password))
         func link() throws -> DriveLink? {
-            try world.ask(DriveLinkQuery(token, in: ada.slot)).found
+            try world.query(DriveLinkQuery(token, in: ada.slot)).found
         }
         var changes = LinkChanges()
         changes.label = "second"
@@ -248,8 +248,8 @@ import Testing
         let before = try #require(try link())
         try world.change(change)
         let after = try #require(try link())
-        #expect(after.label == "second" && after.expires == nil && after.terms.maxDownloads == 2)
-        #expect(after.password == before.password && after.terms.role == before.terms.role)
+        #expect(after.label == "second" && after.expires == nil && after.options.maxDownloads == 2)
+        #expect(after.password == before.password && after.options.role == before.options.role)
 
         // The previous expiry no longer applies.
         world.group.pass(.seconds(60))
@@ -282,6 +282,6 @@ import Testing
         changes.role = .editor
         #expect(try change(by: self.bob) == .driveRefused(.forbidden))
         _ = try change(by: ada)
-        #expect(try world.ask(DriveLinkQuery(token, in: ada.slot)).found?.terms.role == .editor)
+        #expect(try world.query(DriveLinkQuery(token, in: ada.slot)).found?.options.role == .editor)
     }
 }

@@ -208,7 +208,7 @@ struct SlotMoveGroups {
         try world.change(world.put(ItemPath(from: inbox.item.number, path("d").names), by: ada))
         try world.send(
             LockItem(
-                .new(DriveSamples.lockToken, Lock.Terms()), on: file, in: world.drive,
+                .new(DriveSamples.lockToken, Lock.Options()), on: file, in: world.drive,
                 by: Self.user, seconds: 600))
         try world.send(FenceWriter(7, at: file, in: world.drive, by: Self.user))
         try world.send(ChargeBucket(photos, sizeBytes: 1, to: Self.user))
@@ -227,7 +227,7 @@ struct SlotMoveGroups {
                 DriveSamples.job(of: Self.user, UInt64(folder.utf8.count)),
                 known: Timestamp(milliseconds: 0)))
         try world.send(ChangeFavorites(of: Self.user, adding: DriveSamples.mount.item))
-        let mounts = unwrap(try world.ask(MountsQuery(of: Self.user)).found)
+        let mounts = unwrap(try world.query(MountsQuery(of: Self.user)).found)
         try world.send(SetMounts([DriveSamples.mount], of: Self.user, replacing: mounts))
         try world.send(
             RecordAudit([DriveSamples.auditEntry(by: Self.user)], in: world.drive))

@@ -247,7 +247,7 @@ extension SlotOwnership {
         SlotRange(first: Slot(rawValue: UInt16(first)), last: Slot(rawValue: UInt16(last)))
     }
 
-    private func ask(
+    private func requestMove(
         _ group: CatalogGroup, _ slots: SlotRange, to: UInt32
     ) throws -> CommandResult? {
         try group.apply(operation: MoveSlots(slots: slots, to: GroupID(to)))
@@ -267,21 +267,25 @@ extension SlotOwnership {
         ]
         for _ in 0..<2 {
             #expect(
-                try self.ask(group, slots, to: 3)
+                try self.requestMove(group, slots, to: 3)
                     == CommandResult(MoveSlots.Outcome.slotMoves(moves)))
         }
         let table = unwrap(try group.view.groupTable())
         #expect(table.version == 2 && table.epoch == Epoch(3) && table.moves == moves)
         #expect(
-            try self.ask(group, slots, to: 1)
+            try self.requestMove(group, slots, to: 1)
                 == CommandResult(MoveSlots.Outcome.moveInProgress(Epoch(3))))
         #expect(
-            try self.ask(group, Self.range(21_100, 21_100), to: 3)
+            try self.requestMove(group, Self.range(21_100, 21_100), to: 3)
                 == CommandResult(MoveSlots.Outcome.moveInProgress(Epoch(2))))
-        #expect(try self.ask(group, slots, to: 7) == CommandResult(MoveSlots.Outcome.noSuchGroup))
-        #expect(try self.ask(group, slots, to: 0) == CommandResult(MoveSlots.Outcome.noSuchGroup))
         #expect(
-            try self.ask(group, Self.range(0, 9), to: 1)
+            try self.requestMove(group, slots, to: 7)
+                == CommandResult(MoveSlots.Outcome.noSuchGroup))
+        #expect(
+            try self.requestMove(group, slots, to: 0)
+                == CommandResult(MoveSlots.Outcome.noSuchGroup))
+        #expect(
+            try self.requestMove(group, Self.range(0, 9), to: 1)
                 == CommandResult(MoveSlots.Outcome.slotMoves([])))
     }
 
@@ -290,7 +294,7 @@ extension SlotOwnership {
     {
         let group = try self.system()
         let slots = Self.range(100, 200)
-        _ = try self.ask(group, slots, to: 2)
+        _ = try self.requestMove(group, slots, to: 2)
         func advance(_ step: AdvanceSlotMove.Step) throws -> CommandResult? {
             try group.apply(operation: AdvanceSlotMove(id: Epoch(2), step: step))
         }
@@ -323,7 +327,7 @@ extension SlotOwnership {
         #expect(try advance(.end) == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
         #expect(try advance(.end) == CommandResult(AdvanceSlotMove.Outcome.noSuchSlotMove))
         // Moving the slots back merges the ranges again.
-        _ = try self.ask(group, slots, to: 1)
+        _ = try self.requestMove(group, slots, to: 1)
         let back = unwrap(try group.view.groupTable()).moves[0]
         #expect(back.id == Epoch(7))
         for step in [AdvanceSlotMove.Step.assign, .end] {

@@ -64,14 +64,14 @@ import Wire
         let bootstrap = try Self.bootstrap()
         try group.apply(operation: bootstrap)
         let (nodes, next) = (bootstrap.nodes.map(\.id), ClusterVersion(2))
-        #expect(try group.decide(RaiseClusterVersion(to: next)) == .nodesBehind(nodes))
-        for node in nodes { _ = try group.decide(SetNodeVersion(next, of: node)) }
-        #expect(try group.decide(SetNodeVersion(.first, of: nodes[0])) == .nodeVersionSet)
-        #expect(try group.decide(RaiseClusterVersion(to: next)) == .nodesBehind([nodes[0]]))
+        #expect(try group.propose(RaiseClusterVersion(to: next)) == .nodesBehind(nodes))
+        for node in nodes { _ = try group.propose(SetNodeVersion(next, of: node)) }
+        #expect(try group.propose(SetNodeVersion(.first, of: nodes[0])) == .nodeVersionSet)
+        #expect(try group.propose(RaiseClusterVersion(to: next)) == .nodesBehind([nodes[0]]))
         try group.apply(operation: RegisterNode(bootstrap.nodes[0].with(.removed)))
-        #expect(try group.decide(RaiseClusterVersion(to: next)) == .clusterVersion(next))
-        #expect(try group.decide(RaiseClusterVersion(to: .first)) == .clusterVersion(next))
-        #expect(try group.decide(SetNodeVersion(.first, of: nodes[1])) == .nodeVersionRefused)
+        #expect(try group.propose(RaiseClusterVersion(to: next)) == .clusterVersion(next))
+        #expect(try group.propose(RaiseClusterVersion(to: .first)) == .clusterVersion(next))
+        #expect(try group.propose(SetNodeVersion(.first, of: nodes[1])) == .nodeVersionRefused)
     }
 
     @Test func `a cluster is bootstrapped once`() throws {

@@ -17,7 +17,7 @@ import Testing
         try world.change(world.put(path("plan")))
         try world.send(TransferDrive(world.drive, from: ada, to: self.design))
         func role(_ subject: Subject) throws -> DriveRole? {
-            try world.ask(ItemQuery(path("plan"), in: world.drive, for: subject)).found?.role
+            try world.query(ItemQuery(path("plan"), in: world.drive, for: subject)).found?.role
         }
         #expect(try role(Subject(self.bob)) == nil)
         #expect(try role(Subject(ada)) == nil)
@@ -34,9 +34,9 @@ import Testing
         try world.change(
             SetGrant(.viewer, to: self.design, on: path("a"), in: world.drive, by: ada))
         let query = ItemQuery(path("a/plan"), in: world.drive, for: self.member(.manager))
-        #expect(try world.ask(query).found?.role == .viewer)
+        #expect(try world.query(query).found?.role == .viewer)
         #expect(
-            try world.ask(ItemQuery(path("a/plan"), in: world.drive, for: self.bob)) == .absent)
+            try world.query(ItemQuery(path("a/plan"), in: world.drive, for: self.bob)) == .absent)
     }
 
     @Test func `a scope restricts even the owner's session`()
@@ -48,7 +48,8 @@ import Testing
         var reader = Subject(ada)
         reader.scope = AccessScope(.viewer)
         #expect(
-            try world.ask(ItemQuery(path("c"), in: world.drive, for: reader)).found?.role == .viewer
+            try world.query(ItemQuery(path("c"), in: world.drive, for: reader)).found?.role
+                == .viewer
         )
         #expect(
             try world.send(DeleteItem(path("c"), in: world.drive, by: reader))
@@ -56,9 +57,9 @@ import Testing
 
         var one = Subject(ada)
         one.scope = AccessScope(.editor, on: DriveItem(folder.item.folder, in: world.drive))
-        #expect(try world.ask(ItemQuery(path("c"), in: world.drive, for: one)) == .absent)
-        let found = unwrap(try world.ask(ItemQuery(path("a/b"), in: world.drive, for: one)).found)
-        #expect(found.place.top == folder.item.folder && found.role == .editor)
+        #expect(try world.query(ItemQuery(path("c"), in: world.drive, for: one)) == .absent)
+        let found = unwrap(try world.query(ItemQuery(path("a/b"), in: world.drive, for: one)).found)
+        #expect(found.located.top == folder.item.folder && found.role == .editor)
         #expect(
             try world.send(
                 MoveItem(path("a/b"), to: path("b"), in: world.drive, by: one))
@@ -73,7 +74,7 @@ import Testing
         let folder = unwrap(try world.item(path("in"))).number
         for hidden in ["in", "in/plan.txt", "in/other", ""] {
             #expect(
-                try world.ask(ItemQuery(path(hidden), in: world.drive, for: self.bob)) == .absent)
+                try world.query(ItemQuery(path(hidden), in: world.drive, for: self.bob)) == .absent)
         }
         for name in ["new.txt", "plan.txt", "plan.txt"] {
             let stored = try world.change(
@@ -181,7 +182,7 @@ import Testing
             var create = CreateUserSession(
                 user: ada, token: UsersTests.token(number), label: "", lifetimeSeconds: 60,
                 password: UsersTests.password.sha256)
-            create.terms.proof = proof
+            create.options.proof = proof
             return try world.send(create)
         }
         #expect(try signIn(nil, 1) == .signInRefused)
@@ -197,7 +198,7 @@ import Testing
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         var create = CreateDriveLink(UsersTests.token(1), to: path("a"), in: world.drive, by: ada)
-        create.terms.maxDownloads = 1
+        create.options.maxDownloads = 1
         try world.change(create)
         let steps: [CountDownload.Step] = [
             .start(lengthBytes: 100), .refund(unsentBytes: 90), .start(lengthBytes: 100),
@@ -235,7 +236,7 @@ import Testing
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         var create = CreateDriveLink(UsersTests.token(1), to: path("a"), in: world.drive, by: ada)
-        create.terms.maxDownloads = 2
+        create.options.maxDownloads = 2
         try world.change(create)
         func count(_ ticket: UInt64, _ step: CountDownload.Step, content: UInt64 = 7) throws -> Bool
         {

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct ThumbnailTests {
     private func thumbnail(of name: String, in world: DriveWorld) throws -> FoundThumbnail? {
-        try world.ask(ThumbnailQuery(of: path(name), in: world.drive, for: world.owner)).found
+        try world.query(ThumbnailQuery(of: path(name), in: world.drive, for: world.owner)).found
     }
 
     @Test func `copies and versions with the same content share a thumbnail`() throws {
@@ -44,7 +44,7 @@ import Testing
         try world.send(world.storeThumbnail(of: path("a")))
         let sizes = try ThumbnailSize.allCases.map { size -> UInt64? in
             let query = ThumbnailQuery(of: path("a"), size: size, in: world.drive, for: ada)
-            guard case .stored(let found) = try world.ask(query).found else { return nil }
+            guard case .stored(let found) = try world.query(query).found else { return nil }
             return found.head.size
         }
         #expect(sizes == [10, 20, 20])
@@ -103,6 +103,6 @@ import Testing
         try world.change(world.put(path("a")))
         try world.send(world.storeThumbnail(of: path("a")))
         let asked = ThumbnailQuery(of: path("a"), in: world.drive, for: user("bob"))
-        #expect(try world.ask(asked).found == nil)
+        #expect(try world.query(asked).found == nil)
     }
 }

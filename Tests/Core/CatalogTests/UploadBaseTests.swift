@@ -99,7 +99,7 @@ import Wire
         }
         #expect(try self.chargedBlocks(world) == 100)
         let query = FileVersionsQuery(of: path("a"), in: world.drive, for: ada)
-        #expect(try world.ask(query).found?.count == 100)
+        #expect(try world.query(query).found?.count == 100)
     }
 
     @Test func `a version inherits the charge of a deleted newer one`() throws {
@@ -239,7 +239,7 @@ import Wire
         ) throws -> DriveRefusal? {
             var query = UploadPreflightQuery(for: 1, at: path(place), in: world.drive, by: user)
             query.precondition = precondition
-            return unwrap(try world.ask(query).found).refusal
+            return unwrap(try world.query(query).found).refusal
         }
         #expect(try refusal("in/a") == nil)
         #expect(try refusal("in/a", if: .absent) == .changed)

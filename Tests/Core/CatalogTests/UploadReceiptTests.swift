@@ -24,7 +24,7 @@ import Testing
     }
 
     private func receipt(for user: UserName) throws -> UploadReceipt? {
-        try self.world.ask(UploadReceiptQuery(of: path("a").names[0], in: self.inbox, for: user))
+        try self.world.query(UploadReceiptQuery(of: path("a").names[0], in: self.inbox, for: user))
             .found
     }
 

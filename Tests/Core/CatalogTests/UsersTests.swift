@@ -26,7 +26,7 @@ import Testing
     }
 
     private func isSignedIn(_ number: UInt8, _ world: DriveWorld) throws -> Bool {
-        try world.ask(UserSessionQuery(Self.token(number), in: ada.slot)).found != nil
+        try world.query(UserSessionQuery(Self.token(number), in: ada.slot)).found != nil
     }
 
     @Test func `names are unique across users, drives and buckets`() throws {
@@ -98,10 +98,10 @@ import Testing
         var again = CreateUserSession(
             user: ada, token: Self.token(1), label: "other", lifetimeSeconds: 9,
             password: Self.password.sha256)
-        again.terms.purpose = .reauthentication
+        again.options.purpose = .reauthentication
         world.group.pass(.seconds(900))
         #expect(try world.send(again) == .signedIn)
-        let session = try #require(try world.ask(UserSessionsQuery(of: ada)).found?.first)
+        let session = try #require(try world.query(UserSessionsQuery(of: ada)).found?.first)
         #expect(session.label == "laptop" && session.expires == session.created + .seconds(3_600))
         #expect(session.isRecentlyAuthenticated(at: session.created + .seconds(1_400)))
         #expect(try world.send(RevokeUserSession(Self.token(1), of: ada)) == .sessionRevoked)
@@ -120,7 +120,7 @@ import Testing
 
     @Test func `edges never receive the password verifier`() throws {
         let world = try DriveWorld()
-        let user = unwrap(try world.ask(UserQuery(ada)).found)
+        let user = unwrap(try world.query(UserQuery(ada)).found)
         #expect(user.password == Self.password)
         #expect(
             UserQuery.withoutSecrets(user).password
@@ -165,16 +165,16 @@ import Testing
         let world = try DriveWorld()
         let file = try world.change(world.put(path("a/b"), createsParents: true)).item
         let bob = user("bob")
-        #expect(try world.send(RemoveUser(ada, heir: bob)) == .userRemoved)
+        #expect(try world.send(RemoveUser(ada, newOwner: bob)) == .userRemoved)
         #expect(try world.item(path("a/b")) == nil)
-        let found = try world.ask(ItemQuery(path("a/b"), in: world.drive, for: bob)).found
+        let found = try world.query(ItemQuery(path("a/b"), in: world.drive, for: bob)).found
         #expect(found?.item == file && found?.role == .manager)
         #expect(try world.group.view.shareNotices(limit: 9).map(\.recipient) == [bob])
         // The new owner is removed too.
         let eve = user("eve")
-        #expect(try world.send(RemoveUser(ada, heir: eve)) == .userRemoved)
-        #expect(try world.ask(ItemQuery(path("a/b"), in: world.drive, for: bob)) == .absent)
-        #expect(try world.ask(ItemQuery(path("a/b"), in: world.drive, for: eve)).found != nil)
+        #expect(try world.send(RemoveUser(ada, newOwner: eve)) == .userRemoved)
+        #expect(try world.query(ItemQuery(path("a/b"), in: world.drive, for: bob)) == .absent)
+        #expect(try world.query(ItemQuery(path("a/b"), in: world.drive, for: eve)).found != nil)
         // The name is never reused.
         let create = CreateUser(
             name: ada, isAdministrator: false, password: Self.password, wrappedKey: [9])
@@ -184,7 +184,7 @@ import Testing
         for number in 0..<300 {
             try other.change(other.put(path("a/\(number)"), createsParents: true))
         }
-        #expect(try other.send(RemoveUser(ada, heir: nil)) == .userRemoved)
+        #expect(try other.send(RemoveUser(ada, newOwner: nil)) == .userRemoved)
         #expect(try other.item(path("")) == nil)
         try other.expireRows()
         #expect(try other.group.manifestCount(of: other.drive) == 0)

@@ -34,7 +34,9 @@ struct SyncTreesTests {
     /// Commits a folder `a` with a settled file `f` and an unconfirmed upload of `g`.
     private func committedTrees() throws -> SyncTrees {
         let trees = try SyncTrees(self.store)
-        (trees.position.number, trees.position.cursor, trees.position.life) = (1, "cursor", "life")
+        (trees.position.number, trees.position.cursor, trees.position.restoreGeneration) = (
+            1, "cursor", "1"
+        )
         trees.setRules(SyncRules(patterns: Array("*.o".utf8), excludedPaths: ["b"]))
         #expect(
             self.apply([self.item(2, in: 1, "a"), self.item(3, in: 2, "f", value: 1)], to: trees))

@@ -117,7 +117,7 @@ import Wire
     {
         try Branch.run { branch in
             let (ben, content) = (branch.ben, bytes(20_000))
-            let (id, brief) = try await branch.publish("a", content, terms: ["expires_in": 5])
+            let (id, brief) = try await branch.publish("a", content, options: ["expires_in": 5])
             try await branch.cache(brief, content)
             branch.cache.machine.jumpWallClock(by: .seconds(-3_600))
             try await ben.wait(.seconds(5))

@@ -39,11 +39,11 @@ struct Branch: Sendable {
 
     /// Stores a file in `ben`'s drive, and returns its ID and the target of its signed URL.
     func publish(
-        _ name: String, _ content: [UInt8], terms: JSONValue = [:]
+        _ name: String, _ content: [UInt8], options: JSONValue = [:]
     ) async throws -> (id: String, url: String) {
         let id = try await self.ben.expect(201, "PUT content/ben/\(name)", body: content)
             .string("id")
-        let url = try await self.ben.signedURL(of: id, terms)
+        let url = try await self.ben.signedURL(of: id, options)
         try await self.settle()
         return (id, url)
     }
@@ -107,15 +107,15 @@ struct Branch: Sendable {
 
 extension APIClient {
     /// Returns the target of a signed URL for a file's current version.
-    func signedURL(of id: String, _ terms: JSONValue = [:]) async throws -> String {
+    func signedURL(of id: String, _ options: JSONValue = [:]) async throws -> String {
         let url = try await self.expect(
-            200, "POST download-urls", terms.with(["files": [["id": .text(id)]]])
+            200, "POST download-urls", options.with(["files": [["id": .text(id)]]])
         ).string("files.0.origin_url")
         return "/" + url.split(separator: "/", maxSplits: 2)[2]
     }
 
-    func link(_ id: String, _ terms: JSONValue = [:]) async throws -> APIResponse {
-        try await self.expect(201, "POST files/\(id)/links", terms)
+    func link(_ id: String, _ options: JSONValue = [:]) async throws -> APIResponse {
+        try await self.expect(201, "POST files/\(id)/links", options)
     }
 }
 

@@ -23,11 +23,11 @@ extension LeaseCache<UInt64> {
     fileprivate mutating func add(
         _ id: UInt64, epoch: UInt64 = 1, sequence: UInt64 = 0, network: String? = nil
     ) throws {
-        let terms = ContentLease.Reuse(
+        let options = ContentLease.Reuse(
             lifetime: .seconds(60), network: network.flatMap { IPNetwork($0) }, groups: [group],
             position: FeedPosition(epoch: epoch, sequence: sequence))
         self.insert(
-            id, id: LeaseID(rawValue: id), terms, for: try reuseKey(Int(id)), requested: time(0),
+            id, id: LeaseID(rawValue: id), options, for: try reuseKey(Int(id)), requested: time(0),
             sizeBytes: 1)
     }
 
@@ -196,10 +196,11 @@ private struct FeedWorld {
     private mutating func deliver(_ message: Message) {
         switch message {
         case .lease(let id, let key, let position, let requested):
-            let terms = ContentLease.Reuse(
+            let options = ContentLease.Reuse(
                 lifetime: .seconds(60), network: nil, groups: [group], position: position)
             self.cache.insert(
-                id, id: LeaseID(rawValue: id), terms, for: key, requested: requested, sizeBytes: 1)
+                id, id: LeaseID(rawValue: id), options, for: key, requested: requested, sizeBytes: 1
+            )
         case .poll(let known, let sent):
             var response = FeedResponse(position: self.position)
             let missing = self.drops.count - Int(known.sequence)

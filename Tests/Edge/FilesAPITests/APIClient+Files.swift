@@ -69,8 +69,8 @@ extension APIClient {
             201, "POST files/\(file)/grants", ["username": "\(user)", "role": "\(role)"])
     }
 
-    func link(_ file: String, _ terms: JSONValue = [:]) async throws -> APIResponse {
-        try await self.expect(201, "POST files/\(file)/links", terms)
+    func link(_ file: String, _ options: JSONValue = [:]) async throws -> APIResponse {
+        try await self.expect(201, "POST files/\(file)/links", options)
     }
 
     /// Creates the team `crew`, and waits until each member has its drive.

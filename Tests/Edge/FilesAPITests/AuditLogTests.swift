@@ -125,7 +125,7 @@ import Testing
 
     @Test func `the deletion of a user is in the administrator's log`() throws {
         try APIClient.run { ada, _ in
-            try await ada.expect(204, "DELETE users/ben?heir=nobody")
+            try await ada.expect(204, "DELETE users/ben?new_owner=nobody")
             try await ada.eventually {
                 try await Self.accountLog("ada", ada).contains("userRemoved ada ben")
             }

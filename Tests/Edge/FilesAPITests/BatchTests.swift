@@ -121,7 +121,8 @@ extension RemoteItem {
                 expectEqual(
                     try await root.status(
                         .move(file.number, from: file.place, to: Self.place("a"))), 404)
-                let restored = RemoteFolder(client: root.client, drive: "ben", number: 1, life: "1")
+                let restored = RemoteFolder(
+                    client: root.client, drive: "ben", number: 1, restoreGeneration: "1")
                 await #expect(throws: FileClientError.self) {
                     try await restored.apply([.createFolder(Self.place("g"))])
                 }

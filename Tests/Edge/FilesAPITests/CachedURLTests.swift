@@ -98,11 +98,11 @@ import Testing
             let signed = try await Self.signed(["id": .text(id)], ben)
             expectTrue(!signed.string("origin_url").hasPrefix(cache.url))
             let folder = try await ben.id("ben/photos")
-            let cases: [(terms: JSONValue, namesCache: Bool)] = [
+            let cases: [(options: JSONValue, namesCache: Bool)] = [
                 ([:], true), (["role": "editor"], false), (["max_downloads": 5], false),
             ]
-            for (terms, namesCache) in cases {
-                let path = try await ben.link(folder, terms).string("path")
+            for (options, namesCache) in cases {
+                let path = try await ben.link(folder, options).string("path")
                 for target in [path, "\(path)/a.png"] {
                     let page = try await ben.anonymous.expect(
                         200, "GET \(target)", headers: ["Accept": "text/html"])

@@ -44,7 +44,7 @@ import Testing
             let stored: JSONValue = [
                 "size": .integer(Self.text.count), "content_hash": .text(Self.text.contentHash),
             ]
-            for (name, length) in [("stated", Self.text.count), ("unstated", nil)] {
+            for (name, length) in [("declared", Self.text.count), ("undeclared", nil)] {
                 try await ben.expect(
                     201, "PUT content/ben/\(name)", body: Self.frame, headers: Self.coded(length)
                 ).has(stored)
@@ -112,7 +112,7 @@ import Testing
         }
     }
 
-    @Test(.long) func `a bomb without a stated length is stopped after 64 MiB`() throws {
+    @Test(.long) func `a bomb without a declared length is stopped after 64 MiB`() throws {
         try APIClient.run { _, ben in
             try await ben.expect(
                 400, "PUT content/ben/a", body: Self.bomb(mebibytes: 1_024), headers: Self.coded()

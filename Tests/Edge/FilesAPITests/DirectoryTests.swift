@@ -39,7 +39,7 @@ import Testing
             try await ben.expect(200, "PATCH me", ["email": "ben@example.org"])
             try await Self.signIn(401, "ben@example.org", at: ben)
 
-            try await ada.expect(204, "DELETE users/anna.schmidt?heir=nobody")
+            try await ada.expect(204, "DELETE users/anna.schmidt?new_owner=nobody")
             try await ada.expect(204, "PATCH users/ben", ["email": "anna@example.org"])
             try await Self.signIn(201, "anna@example.org", at: ben)
                 .has(["user": ["username": "ben"]])

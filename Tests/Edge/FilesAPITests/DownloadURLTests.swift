@@ -14,13 +14,14 @@ import Testing
 
 extension APIClient {
     /// Returns the entry of one file in the response to `POST /v1/download-urls`.
-    fileprivate func signed(_ file: JSONValue, _ terms: JSONValue = [:]) async throws -> JSONValue {
-        try await self.expect(200, "POST download-urls", terms.with(["files": [file]]))
+    fileprivate func signed(_ file: JSONValue, _ options: JSONValue = [:]) async throws -> JSONValue
+    {
+        try await self.expect(200, "POST download-urls", options.with(["files": [file]]))
             .value("files.0")
     }
 
-    fileprivate func url(_ id: String, _ terms: JSONValue = [:]) async throws -> String {
-        try await self.signed(["id": .text(id)], terms).string("origin_url")
+    fileprivate func url(_ id: String, _ options: JSONValue = [:]) async throws -> String {
+        try await self.signed(["id": .text(id)], options).string("origin_url")
     }
 
     /// Returns the status of an anonymous GET at another edge.
@@ -109,9 +110,9 @@ extension APIClient {
             try await ben.wait(.seconds(3))
             expectEqual(try await ben.status(of: url), 403)
             let mistakes: [JSONValue] = [["expires_in": 604_801], ["network": "a"], ["ip": "::1"]]
-            for terms in mistakes {
+            for options in mistakes {
                 try await ben.expect(
-                    400, "POST download-urls", terms.with(["files": [["id": .text(id)]]]))
+                    400, "POST download-urls", options.with(["files": [["id": .text(id)]]]))
             }
         }
     }

@@ -225,12 +225,12 @@ import Testing
         }
     }
 
-    @Test func `a deleted user's links stop working, and the heir can delete them`() throws {
+    @Test func `a deleted user's links stop working, and the new owner can delete them`() throws {
         try Self.run { ben, plans, visitor, ada in
             let link = try await ben.link(plans)
             let (id, url) = (link.string("id"), link.string("url"))
             try await visitor.get(url)
-            try await ada.expect(204, "DELETE users/ben?heir=ada")
+            try await ada.expect(204, "DELETE users/ben?new_owner=ada")
             try await ada.eventually { try await ada.drives().contains("ben manager") }
             for edge in visitor.atEveryEdge { try await edge.expect(404, "GET \(url)") }
             let listed = try await ada.get("files/\(plans)/links")

@@ -67,12 +67,12 @@ import Testing
         }
     }
 
-    @Test func `a cursor from another life or from the future means a restored drive`() throws {
+    @Test func `a cursor from another generation or the future means a restored drive`() throws {
         try APIClient.run { _, ben in
             try await ben.withFolder("ben/quiet") { quiet in
                 let cursor = try await RemoteTree(quiet).state.cursor
                 let earlier = RemoteFolder(
-                    client: quiet.client, drive: "ben", number: 9_999, life: "1")
+                    client: quiet.client, drive: "ben", number: 9_999, restoreGeneration: "1")
                 expectEqual(try await earlier.changes(since: cursor) { _ in true }, .restored)
                 try await ben.create("ben/file")
                 let later = try await ben.get("changes").string("cursor")

@@ -40,7 +40,7 @@ struct RestoreFixture: Sendable {
             204, "PATCH users/ben",
             ["display_name": "Ben", "quota_bytes": 90_000_000, "may_create_buckets": true])
         try await gone.create("gone/will")
-        try await ada.expect(204, "DELETE users/gone?heir=ben")
+        try await ada.expect(204, "DELETE users/gone?new_owner=ben")
         _ = try await ada.addUser("dan")
         try await ada.expect(204, "PATCH users/dan", ["disabled": true])
         _ = try await ada.addUser("eve")
@@ -192,7 +192,8 @@ struct RestoreFixture: Sendable {
         <id xmlns="http://owncloud.org/ns"/></prop></propfind>
         """
 
-    /// Omits what a restore changes on purpose: a drive's life, which is its root's creation time.
+    /// Omits what a restore changes on purpose: a drive's restore generation, which is its root's
+    /// creation time.
     private static func lasting(_ value: JSONValue) -> JSONValue {
         switch value {
         case .array(let elements): return .array(elements.map(Self.lasting))

@@ -22,7 +22,7 @@ import Testing
         let fixture: RestoreFixture
         let responses: [String: String]
         let token: String
-        let life: (token: String, fingerprint: String?)
+        let restoreGeneration: (token: String, fingerprint: String?)
         let auditLog: [String]
         /// The files that the writer had stored before the backup began.
         let acknowledged: Int
@@ -48,7 +48,7 @@ import Testing
             }
             expectTrue(Set(past.auditLog).isSubset(of: try await ben.auditLog("ben")))
             try await Self.expectCredentials(of: past, ben)
-            try await Self.expectNewLife(after: past, ben)
+            try await Self.expectNewGeneration(after: past, ben)
 
             // The writer's files are those of one moment.
             let writer = try await APIClient(testbed, "writer", token: "").signIn().at(4)
@@ -89,7 +89,8 @@ import Testing
             return acknowledged
         }
         return try await Past(
-            fixture: fixture, responses: responses, token: ben.token, life: Self.life(ben),
+            fixture: fixture, responses: responses, token: ben.token,
+            restoreGeneration: Self.restoreGeneration(ben),
             auditLog: auditLog, acknowledged: acknowledged, lost: ben.put("ben/lost", "lost"))
     }
 
@@ -111,22 +112,26 @@ import Testing
         expectTrue(try await ben.get("content/ben/late").body == RestoreFixture.uploaded)
     }
 
-    private static func expectNewLife(after past: Past, _ ben: APIClient) async throws {
-        let life = try await Self.life(ben)
-        expectTrue(life.fingerprint != nil && life.fingerprint != past.life.fingerprint)
-        try await ben.expect(409, "GET changes?life=\(past.life.token)").hasCode("drive-restored")
-        try await ben.get("changes?life=\(life.token)")
+    private static func expectNewGeneration(after past: Past, _ ben: APIClient) async throws {
+        let restoreGeneration = try await Self.restoreGeneration(ben)
+        expectTrue(
+            restoreGeneration.fingerprint != nil
+                && restoreGeneration.fingerprint != past.restoreGeneration.fingerprint)
+        try await ben.expect(409, "GET changes?restore_generation=\(past.restoreGeneration.token)")
+            .hasCode("drive-restored")
+        try await ben.get("changes?restore_generation=\(restoreGeneration.token)")
         let next = try await ben.put("ben/next", "next")
         try await ben.expect(404, "GET files/\(past.lost.string("id"))")
         let changes = [past.lost, next].compactMap { UInt128($0.string("change")) }
         expectTrue(changes.count == 2 && changes[0] < changes[1])
     }
 
-    private static func life(_ ben: APIClient) async throws -> (token: String, fingerprint: String?)
-    {
+    private static func restoreGeneration(_ ben: APIClient) async throws -> (
+        token: String, fingerprint: String?
+    ) {
         let dav = DAVClient(ben, root: "/remote.php/dav/files/ben/").with(password: ben.token)
         let fingerprint = try await dav.item("", "oc:data-fingerprint")["oc:data-fingerprint"]
-        let token = try await ben.get("changes").string("life")
+        let token = try await ben.get("changes").string("restore_generation")
         return (token, fingerprint)
     }
 

@@ -192,11 +192,11 @@ struct RevocationAccount: Sendable {
             .accessKey,
             "GET \(docs)/big?AWSAccessKeyId=\(self.accessKey)&Expires=4102444800&Signature=\(escaped)"
         )
-        let terms = """
+        let policyText = """
             {"expiration": "2100-01-01T00:00:00Z", "conditions": \
             [{"bucket": "\(self.drive)"}, {"key": "docs/by-form"}]}
             """
-        let policy = Base64.encode(Array(terms.utf8))
+        let policy = Base64.encode(Array(policyText.utf8))
         let form = Self.form([
             ("key", "docs/by-form"), ("AWSAccessKeyId", self.accessKey), ("policy", policy),
             ("signature", self.signV2(policy)),

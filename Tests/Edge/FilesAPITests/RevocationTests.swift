@@ -162,7 +162,7 @@ import Testing
         let (ben, password) = (account.ben, JSONValue.text(APIClient.password))
         switch revocation {
         case .disableUser: try await ada.call("PATCH", "/v1/users/\(ben.name)", ["disabled": true])
-        case .deleteUser: try await ada.call("DELETE", "/v1/users/\(ben.name)?heir=ada")
+        case .deleteUser: try await ada.call("DELETE", "/v1/users/\(ben.name)?new_owner=ada")
         case .resetPassword: try await ada.call("POST", "/v1/users/\(ben.name)/invitation")
         case .changePassword:
             try await ben.call(

@@ -65,8 +65,8 @@ import Testing
     private static let sensitiveCalls = [
         ("POST", "access-keys"), ("POST", "me/two-factor"), ("PUT", "me/two-factor"),
         ("DELETE", "me/two-factor"), ("POST", "users"), ("PATCH", "users/ben"),
-        ("POST", "users/ben/invitation"), ("DELETE", "users/ben?heir=root"),
-        ("DELETE", "teams/crew?heir=root"), ("DELETE", "sessions/0123"),
+        ("POST", "users/ben/invitation"), ("DELETE", "users/ben?new_owner=root"),
+        ("DELETE", "teams/crew?new_owner=root"), ("DELETE", "sessions/0123"),
         ("POST", "me/file-sessions"),
     ]
 
@@ -124,7 +124,9 @@ import Testing
             options.askForSecret = ask
             let client = FileClient(
                 environment, loop: environment.simulatedLoops[0], options: options, security: nil)
-            do { try await client.drives?.removeTeam(team, heir: nil) } catch { return "\(error)" }
+            do { try await client.drives?.removeTeam(team, newOwner: nil) } catch {
+                return "\(error)"
+            }
             return "deleted"
         }
         #expect(outcome == "deleted")
@@ -209,10 +211,10 @@ import Testing
                 try await ben.send("PUT", "/v1/teams/crew/members/ben", json: ["role": "viewer"])
                     .status == .forbidden)
             try await ada.call("PUT", "/v1/teams/crew/members/ada", ["role": "viewer"])
-            try await ada.call("DELETE", "/v1/teams/crew?heir=ben")
-            try await ada.call("DELETE", "/v1/users/eve?heir=ben")
+            try await ada.call("DELETE", "/v1/teams/crew?new_owner=ben")
+            try await ada.call("DELETE", "/v1/users/eve?new_owner=ben")
             try await ada.call("POST", "/v1/users/ben/invitation")
-            try await ada.call("DELETE", "/v1/users/ben?heir=ada")
+            try await ada.call("DELETE", "/v1/users/ben?new_owner=ada")
             try await ada.wait(.seconds(2))
             let bensLog = ["driveTransferred ada ada", "passwordReset ada ben"]
             let teamLog = bensLog + ["driveTransferred ada ben", "memberAdded ada ada"]

@@ -129,17 +129,17 @@ import Testing
 
     @Test func `a deleted user is no longer a member`() throws {
         try Self.run("viewer") { ada, _, _ in
-            try await ada.expect(204, "DELETE users/cleo?heir=nobody")
+            try await ada.expect(204, "DELETE users/cleo?new_owner=nobody")
             try await ada.get("teams/crew").has(["members": [["username": "ben"]]])
         }
     }
 
-    @Test func `a deleted team's drives go to the heir, and its name stays taken`() throws {
+    @Test func `a deleted team's drives go to the new owner, and its name stays taken`() throws {
         try Self.run("viewer") { ada, ben, _ in
             let dan = try await ada.addUser("dan")
             try await ada.expect(201, "POST teams/crew/drives", ["name": "crew-plans"])
             try await ada.expect(400, "DELETE teams/crew")
-            try await ada.expect(204, "DELETE teams/crew?heir=dan")
+            try await ada.expect(204, "DELETE teams/crew?new_owner=dan")
             try await dan.eventually {
                 try await dan.drives() == ["dan manager", "crew manager", "crew-plans manager"]
             }

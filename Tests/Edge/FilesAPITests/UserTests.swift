@@ -66,13 +66,13 @@ import Testing
         }
     }
 
-    @Test func `a deleted user's drive goes to the heir, and their name stays taken`() throws {
+    @Test func `a deleted user's drive goes to the new owner, and their name stays taken`() throws {
         try APIClient.run(withSlotsFor: ["cleo", "missing"]) { ada, ben in
             let cleo = try await ada.addUser("cleo")
             let file = try await cleo.create("cleo/a", "text")
             try await ada.expect(400, "DELETE users/cleo")
-            try await ada.expect(404, "DELETE users/cleo?heir=missing")
-            try await ada.expect(204, "DELETE users/cleo?heir=ben")
+            try await ada.expect(404, "DELETE users/cleo?new_owner=missing")
+            try await ada.expect(204, "DELETE users/cleo?new_owner=ben")
             try await ben.eventually { try await ben.drives().contains("cleo manager") }
             expectEqual(try await ben.content("cleo/a"), "text")
             try await ben.get("files/\(file)").has(["owner": "ben"])

@@ -60,13 +60,13 @@ import Testing
             let checksum = sha1("old".utf8)
             try await dora.create(upload + "/", upload + "/0")
             try await dora.expect(201, Self.assemble, to: "a", headers: ["OC-Checksum": checksum])
-            for stated in ["SHA1:00", checksum] {
+            for declared in ["SHA1:00", checksum] {
                 try await dora.patch(
                     "a",
                     "<d:lastmodified>\(mtime.seconds)</d:lastmodified>"
-                        + "<oc:checksums><oc:checksum>\(stated)</oc:checksum></oc:checksums>")
+                        + "<oc:checksums><oc:checksum>\(declared)</oc:checksum></oc:checksums>")
                 let date = try await dora.expect(200, "HEAD a").requiredHeader("last-modified")
-                expectEqual(date == mtime.date, stated == checksum)
+                expectEqual(date == mtime.date, declared == checksum)
             }
         }
     }

@@ -52,19 +52,19 @@ struct AccessWorld: Sendable {
     }
 
     func put(
-        _ key: String, _ source: any BodySource, _ stated: DeclaredBody = DeclaredBody()
+        _ key: String, _ source: any BodySource, _ declared: DeclaredBody = DeclaredBody()
     ) async throws -> StoredObject {
         var options = PutOptions()
-        options.stated = stated
+        options.declared = declared
         return try await self.access.put(
             try Self.key(key), in: try Self.bucket, source, options, on: self.loop,
             deadline: self.loop.now + .seconds(20))
     }
 
     func put(
-        _ key: String, _ bytes: [UInt8], _ stated: DeclaredBody = DeclaredBody()
+        _ key: String, _ bytes: [UInt8], _ declared: DeclaredBody = DeclaredBody()
     ) async throws -> StoredObject {
-        try await self.put(key, BytesSource(bytes), stated)
+        try await self.put(key, BytesSource(bytes), declared)
     }
 
     /// Reads a range of an object with a new reader.

@@ -10,7 +10,7 @@ import Testing
 @Suite struct DeduplicationTests {
     private static let sizes = [30_000, 1, 90_000]
 
-    private static func stated(_ body: [UInt8], _ sizes: [Int] = Self.sizes) throws
+    private static func declared(_ body: [UInt8], _ sizes: [Int] = Self.sizes) throws
         -> [DeclaredChunk]
     {
         var start = 0
@@ -26,7 +26,7 @@ import Testing
         of world: AccessWorld
     ) async throws -> StoredObject {
         var options = PutOptions()
-        options.statedChunks = chunks
+        options.declaredChunks = chunks
         return try await world.access.put(
             try AccessWorld.key(key), in: FakeCluster.buckets[place], source, options,
             on: world.loop, deadline: world.loop.now + .seconds(20))
@@ -39,7 +39,7 @@ import Testing
     {
         let world = try AccessWorld()
         world.run {
-            let chunks = try Self.stated(Self.body)
+            let chunks = try Self.declared(Self.body)
             _ = try await Self.put("a", BytesSource(Self.body), chunks, of: world)
             let copies = world.cluster.copies.mapValues(\.count)
             #expect(copies.values.reduce(0, +) == 9)
@@ -58,19 +58,19 @@ import Testing
         let world = try AccessWorld()
         world.run {
             _ = try await Self.put(
-                "a", BytesSource(Self.body), try Self.stated(Self.body), of: world)
+                "a", BytesSource(Self.body), try Self.declared(Self.body), of: world)
             var other = Self.body
             other[30_000] ^= 1
-            _ = try await Self.put("b", BytesSource(other), try Self.stated(other), of: world)
+            _ = try await Self.put("b", BytesSource(other), try Self.declared(other), of: world)
             #expect(world.access.counters.writes.chunksShared.value == 2)
             #expect(try await world.get("b") == other)
         }
     }
 
-    @Test func `deduplication needs stated hashes and never crosses buckets`() throws {
+    @Test func `deduplication needs declared hashes and never crosses buckets`() throws {
         let world = try AccessWorld()
         world.run {
-            let chunks = try Self.stated(Self.body)
+            let chunks = try Self.declared(Self.body)
             _ = try await Self.put("a", BytesSource(Self.body), chunks, of: world)
             _ = try await Self.put("b", BytesSource(Self.body), [], of: world)
             _ = try await Self.put("a", BytesSource(Self.body), chunks, in: 1, of: world)
@@ -78,10 +78,11 @@ import Testing
         }
     }
 
-    @Test func `a chunk that fails its stated hash is refused, even if the bucket has it`() throws {
+    @Test func `a chunk that fails its declared hash is refused, even if the bucket has it`() throws
+    {
         let world = try AccessWorld()
         world.run {
-            let chunks = try Self.stated(Self.body)
+            let chunks = try Self.declared(Self.body)
             for _ in 0..<2 {
                 for place in [0, 30_000, 119_999] {
                     var other = Self.body
@@ -91,7 +92,7 @@ import Testing
                     }
                 }
                 await #expect(throws: AccessError.noSuchKey) { _ = try await world.get("b") }
-                // In the second round, the bucket already has all stated chunks.
+                // In the second round, the bucket already has all declared chunks.
                 _ = try await Self.put("a", BytesSource(Self.body), chunks, of: world)
             }
         }
@@ -101,8 +102,8 @@ import Testing
         let world = try AccessWorld()
         world.run {
             let body = Self.body
-            let long = try Self.stated(body + [0], [30_000, 1, 90_001])
-            let short = try Self.stated(body, [30_000, 1, 89_999])
+            let long = try Self.declared(body + [0], [30_000, 1, 90_001])
+            let short = try Self.declared(body, [30_000, 1, 89_999])
             for chunks in [long, short] {
                 await #expect(throws: AccessError.bodyIncomplete) {
                     _ = try await Self.put("a", BytesSource(body), chunks, of: world)
@@ -111,11 +112,11 @@ import Testing
         }
     }
 
-    @Test func `a small body with stated chunks is deduplicated too`() throws {
+    @Test func `a small body with declared chunks is deduplicated too`() throws {
         let world = try AccessWorld()
         world.run {
             let body = someBytes(10)
-            let chunks = try Self.stated(body, [10])
+            let chunks = try Self.declared(body, [10])
             _ = try await Self.put("a", BytesSource(body), chunks, of: world)
             _ = try await Self.put("b", BytesSource(body), chunks, of: world)
             #expect(world.access.counters.writes.chunksShared.value == 1)
@@ -129,7 +130,7 @@ import Testing
         let world = try AccessWorld()
         world.run {
             let body = Self.body
-            let chunks = try Self.stated(body)
+            let chunks = try Self.declared(body)
             _ = try await Self.put("a", BytesSource(body), chunks, of: world)
             let group = world.cluster.group
             let bucket = FakeCluster.buckets[0]

@@ -150,7 +150,7 @@ struct DiskCacheTests {
         let world = CacheWorld()
         defer { world.simulator.discard() }
         for _ in 0..<4 {
-            // The same file each time, but the line's clock must restart with the machine's.
+            // The same file each time, but the connection's clock must restart with the machine's.
             let file = try RemoteFile(someBytes(1_000_000), chunkBytes: 70_000)
             world.run(endingWith: .powerCut) { blocks in
                 for _ in 0..<2 { try await world.read(file, blocks) }
@@ -218,7 +218,7 @@ struct DiskCacheTests {
         }
     }
 
-    @Test func `read-ahead fills a long line, and fetches no block twice`() throws {
+    @Test func `read-ahead fills a high-latency connection, and fetches no block twice`() throws {
         let world = CacheWorld(memoryBytes: 32 << 20)
         defer { world.simulator.discard() }
         let file = try RemoteFile(someBytes(32 << 20), chunkBytes: 2 << 20)
@@ -226,7 +226,7 @@ struct DiskCacheTests {
             let (reader, began) = (world.reader(file, blocks), world.loop.now)
             while try await reader.next() != nil {}
             let atFullRate = Duration.nanoseconds(file.bytes.count * RemoteFile.nanosecondsPerByte)
-            // The line is idle only for the first round trip, and while the window grows.
+            // The connection is idle only for the first round trip, and while the window grows.
             #expect(world.loop.now - began < atFullRate + .milliseconds(200))
             #expect(file.fetches.count == 32)
         }

@@ -19,7 +19,7 @@ enum StoreBehavior: Sendable, Equatable {
     case unreachable
     case slow(Duration)
     /// Accepts bodies at this rate.
-    case paced(bytesPerSecond: Int)
+    case throttled(bytesPerSecond: Int)
     /// Flips one bit in the last requested frame.
     case corrupt
     /// Reports a checksum mismatch for the second frame of every copy.
@@ -90,7 +90,7 @@ final class FakeCluster: Peers, @unchecked Sendable {
             switch request.kind {
             case MetaCallKind.propose:
                 let before = self.commits.count
-                let answer = try self.decide(ProposeRequest(decoding: request.head))
+                let answer = try self.propose(ProposeRequest(decoding: request.head))
                 if !self.losesAnswersOfCommits || self.commits.count == before { return answer }
             case MetaCallKind.query: return try self.answer(QueryRequest(decoding: request.head))
             case MetaCallKind.readIndex:
@@ -122,7 +122,7 @@ extension FakeCluster {
         if behavior == .unreachable { throw .unreachable(node) }
         var delay: Duration?
         if case .slow(let span) = behavior { delay = span }
-        if case .paced(let bytesPerSecond) = behavior {
+        if case .throttled(let bytesPerSecond) = behavior {
             let bytes = request.body.reduce(0) { $0 + $1.count }
             delay = .microseconds(bytes * 1_000_000 / bytesPerSecond)
         }
@@ -240,7 +240,7 @@ extension FakeCluster {
             fitting: LeaderResponse.answer(QueryAnswer(answer, applied: self.group.index)).encoded)
     }
 
-    private func decide(_ request: ProposeRequest) throws -> PeerResponse {
+    private func propose(_ request: ProposeRequest) throws -> PeerResponse {
         var results: [CommandResult] = []
         for bytes in request.commands {
             let command = try CatalogCommand(decoding: bytes)

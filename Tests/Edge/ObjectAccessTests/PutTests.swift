@@ -119,7 +119,7 @@ struct PutTests {
         settings.chunkBytes = 3 << 20
         let world = try AccessWorld(settings)
         for node in FakeCluster.nodes {
-            world.cluster.behaviors[node] = .paced(bytesPerSecond: 5 << 20)
+            world.cluster.behaviors[node] = .throttled(bytesPerSecond: 5 << 20)
         }
         world.run {
             for number in 0..<50 { _ = try await world.put("small\(number)", someBytes(10_000)) }
@@ -175,7 +175,7 @@ struct PutTests {
         }
     }
 
-    @Test func `nothing is committed unless the stated size and digests match`() throws {
+    @Test func `nothing is committed unless the declared size and digests match`() throws {
         let world = try AccessWorld()
         let body = someBytes(2 * Self.chunk)
         let crc = withUnsafeBytes(of: CRC32C.of(body).bigEndian) { Array($0) }
@@ -188,8 +188,8 @@ struct PutTests {
                 (DeclaredBody(crc32: [0, 0, 0, 0]), .bodyMismatch(.crc32)),
                 (DeclaredBody(crc32c: [0, 0, 0, 0]), .bodyMismatch(.crc32c)),
             ]
-            for (stated, error) in wrong {
-                await #expect(throws: error) { _ = try await world.put("k", body, stated) }
+            for (declared, error) in wrong {
+                await #expect(throws: error) { _ = try await world.put("k", body, declared) }
             }
             #expect(world.cluster.commits.isEmpty)
             let right = DeclaredBody(
@@ -200,7 +200,7 @@ struct PutTests {
         }
     }
 
-    @Test func `a body without a stated length is refused once it exceeds the limit`() throws {
+    @Test func `a body without a declared length is refused once it exceeds the limit`() throws {
         var settings = AccessWorld.small
         settings.maxBodyBytes = 200_000
         let world = try AccessWorld(settings)

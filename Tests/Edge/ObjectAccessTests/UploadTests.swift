@@ -28,7 +28,7 @@ import Testing
         func put(_ number: Int, _ bytes: [UInt8]) async throws -> StoredPart {
             try await self.world.access.putPart(
                 try #require(PartNumber(number)), of: self.id, of: self.key, in: try self.bucket,
-                BytesSource(bytes), stated: DeclaredBody(), on: self.world.loop,
+                BytesSource(bytes), declared: DeclaredBody(), on: self.world.loop,
                 deadline: self.deadline)
         }
 

@@ -13,13 +13,13 @@ import Testing
         ("16777217=\(hash)", nil), ("5=00", nil), ("5", nil), ("=", nil), ("5=\(hash),", nil),
         ("-5=\(hash)", nil),
     ])
-    func `stated chunks are sizes and hashes in the order of the body`(
+    func `declared chunks are sizes and hashes in the order of the body`(
         value: String, sizes: [Int]?
     ) throws {
         let head = try #require(
             parsedHead("PUT", "/photos/a", [("x-holdfast-chunk-sha256", value)]))
         var chunks: [DeclaredChunk]?
-        do { chunks = try PutRequest.statedChunks(head.headers) } catch {
+        do { chunks = try PutRequest.declaredChunks(head.headers) } catch {
             #expect(S3Refusal(of: error).code == "InvalidArgument")
         }
         #expect(chunks?.map(\.sizeBytes) == sizes)
@@ -54,9 +54,9 @@ import Testing
                         ObjectHeader(name: "content-encoding", value: "gzip"),
                         ObjectHeader(name: "expires", value: "Thu, 01 Dec 2033 16:00:00 GMT"),
                     ], metadata: [ObjectHeader(name: "color", value: "rosé")]))
-        #expect(put.options.stated.sizeBytes == 11)
-        #expect(put.options.stated.crc32 == [0x0d, 0x4a, 0x11, 0x85])
-        #expect(put.options.stated.md5?.count == 16)
+        #expect(put.options.declared.sizeBytes == 11)
+        #expect(put.options.declared.crc32 == [0x0d, 0x4a, 0x11, 0x85])
+        #expect(put.options.declared.md5?.count == 16)
         #expect(put.form == BodyFormat())
     }
 
@@ -150,7 +150,7 @@ import Testing
                 ("Transfer-Encoding", "chunked"), ("x-amz-decoded-content-length", "18"),
                 ("x-amz-trailer", "x-amz-checksum-crc32"),
             ], .unsignedChunksWithTrailer)
-        #expect(put.options.stated.sizeBytes == 18)
+        #expect(put.options.declared.sizeBytes == 18)
         #expect(put.form.encoding == .chunks(isSigned: false))
         #expect(put.form.checksum?.algorithm == .crc32)
         #expect(

@@ -13,7 +13,7 @@ import Testing
     ) throws {
         try DAVClient.run(dialect) { dora, carl in
             // Its queries would be counted too.
-            await (try dora.api.testbed.node(dora.api.edge)).janitor?.stop()
+            await (try dora.api.testbed.node(dora.api.edge)).maintenance?.stop()
             try await dora.create("own/", "open")
             try await carl.create("shared/", "open")
             let id = try await carl.share("shared", with: dora)

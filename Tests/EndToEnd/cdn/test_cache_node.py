@@ -13,7 +13,7 @@ from cli.shell import Shell
 from cli.sync_device import Device
 from s3.client import connect, fetch
 from support.cluster import Client, unique, wait_for
-from support.distant_cache import ClusterWithCache, LongLine
+from support.distant_cache import ClusterWithCache, DistantNetwork
 from web.visitor import Visitor, png
 
 FILE_BYTES = 3_000_000
@@ -23,7 +23,7 @@ OVERHEAD_BYTES = 30_000
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with LongLine(0.08) as line, ClusterWithCache(tmp_path_factory.mktemp("cluster"), line) as running:
+    with DistantNetwork(0.08) as network, ClusterWithCache(tmp_path_factory.mktemp("cluster"), network) as running:
         yield running
 
 
@@ -55,9 +55,9 @@ def wait_for_hit(url):
 
 def bytes_fetched(cluster, action):
     """Returns what the cluster sends to the cache node during `action`."""
-    before = cluster.line.sent_bytes["down"]
+    before = cluster.network.sent_bytes["down"]
     action()
-    return cluster.line.sent_bytes["down"] - before
+    return cluster.network.sent_bytes["down"] - before
 
 
 def test_a_cached_file_is_served_without_the_cluster_until_the_staleness_bound(cluster, user, file, content):
@@ -66,7 +66,7 @@ def test_a_cached_file_is_served_without_the_cluster_until_the_staleness_bound(c
     assert urls[0].startswith(cluster.cache_url)
     for url in urls:
         wait_for_hit(url)
-    with cluster.line.cut():
+    with cluster.network.cut():
         for url in urls:
             response = fetch(url)
             assert (response.body, response.headers["Cache-Status"]) == (content, "Holdfast; hit; detail=memory")

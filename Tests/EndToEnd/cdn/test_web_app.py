@@ -5,7 +5,7 @@ import os
 import pytest
 from playwright.sync_api import expect
 
-from support.distant_cache import ClusterWithCache, LongLine
+from support.distant_cache import ClusterWithCache, DistantNetwork
 from web.visitor import Visitor, png
 
 pytestmark = pytest.mark.long
@@ -16,7 +16,8 @@ PHOTO = png(60, 40) + os.urandom(300_000)
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with LongLine(0) as line, ClusterWithCache(tmp_path_factory.mktemp("cluster"), line, nodes=1) as running:
+    directory = tmp_path_factory.mktemp("cluster")
+    with DistantNetwork(0) as network, ClusterWithCache(directory, network, nodes=1) as running:
         yield running
 
 

@@ -30,7 +30,7 @@ def test_a_backup_in_s3_is_restored_into_a_cluster_with_other_groups_and_keys(tm
         with new:
             # The edge now has the key of the drive that the restore replaces.
             first = new.sign_in("admin", (new.directory / "admin-password").read_text().strip())
-            first.send("GET", f"changes?life={first.send('GET', 'changes')['life']}")
+            first.send("GET", f"changes?restore_generation={first.send('GET', 'changes')['restore_generation']}")
             assert "revoked" in new.admin(*restore)
             assert "already restored" in new.admin(*restore)
 

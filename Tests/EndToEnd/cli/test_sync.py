@@ -16,7 +16,7 @@ import pytest
 from cli.shell import FAILED, NOT_FOUND, USAGE
 from cli.sync_device import problems, remote_file, remote_paths, sync
 from support.cluster import PROGRAM, wait_for
-from support.weak_line import WeakLine
+from support.flaky_network import FlakyNetwork
 
 MIB = 1 << 20
 
@@ -210,12 +210,12 @@ def test_an_agent_continues_after_the_user_signs_in_again(ada, new_device):
 
 @pytest.mark.long
 def test_an_agent_is_not_up_to_date_without_a_connection(laptop):
-    with WeakLine(laptop.cluster.url().removeprefix("http://")) as line:
-        laptop.start("--edges", line.url)
-        line.cut()
+    with FlakyNetwork(laptop.cluster.url().removeprefix("http://")) as network:
+        laptop.start("--edges", network.url)
+        network.cut()
         laptop.wait_for_status(state="error", seconds=90)
         laptop.save({"plan": "offline"})
-        line.restore()
+        network.restore()
         laptop.wait_for_status(state="up-to-date", files=1, seconds=90)
 
 

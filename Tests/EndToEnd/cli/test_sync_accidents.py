@@ -12,7 +12,7 @@ import pytest
 from cli.shell import FAILED, Shell
 from cli.sync_device import problems, remote_paths, sync
 from support.cluster import Cluster, unique, wait_for
-from support.weak_line import WeakLine
+from support.flaky_network import FlakyNetwork
 from support.webdav import lock
 
 MIB = 1 << 20
@@ -212,7 +212,7 @@ def test_members_sync_a_teams_drive(new_shell, bob, new_device):
 @pytest.mark.long
 def test_nothing_is_deleted_after_the_server_is_restored_from_a_backup(tmp_path, new_device):
     with Cluster(tmp_path / "old", nodes=1) as old, Cluster(tmp_path / "new", nodes=1) as new, \
-            WeakLine(old.edges[0]) as address:
+            FlakyNetwork(old.edges[0]) as address:
         ada = Shell(old, tmp_path, "ada", old.admin("user", "add", "ada"))
         ada.login(address.url)
         laptop = new_device(ada)

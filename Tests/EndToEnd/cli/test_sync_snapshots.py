@@ -8,7 +8,7 @@ import pytest
 from cli.shell import Shell
 from cli.sync_device import remote_file, remote_paths, sync
 from support.cluster import Cluster, wait_for
-from support.weak_line import WeakLine
+from support.flaky_network import FlakyNetwork
 from support.webdav import home, propfind
 
 
@@ -19,15 +19,15 @@ def server(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def line(server):
-    with WeakLine(server.edges[0]) as line:
-        yield line
+def network(server):
+    with FlakyNetwork(server.edges[0]) as network:
+        yield network
 
 
 @pytest.fixture(scope="module")
-def owner(server, line, tmp_path_factory):
+def owner(server, network, tmp_path_factory):
     ada = Shell(server, tmp_path_factory.mktemp("ada"), "ada", server.admin("user", "add", "ada"))
-    ada.login(line.url)
+    ada.login(network.url)
     return ada
 
 
@@ -74,23 +74,23 @@ def test_a_lost_edit_is_kept_beside_a_later_one(laptop, desktop, roll_back):
     assert laptop.files == desktop.files and sorted(laptop.files.values()) == ["from the desktop", "from the laptop"]
 
 
-def test_writes_that_are_lost_before_the_agent_reads_the_feed_are_sent_again(laptop, line, roll_back):
+def test_writes_that_are_lost_before_the_agent_reads_the_feed_are_sent_again(laptop, network, roll_back):
     done = threading.Event()
-    line.before(b"POST /v1/batch", lambda: line.before(b"GET /v1/changes", lambda: (roll_back(), done.set())))
+    network.before(b"POST /v1/batch", lambda: network.before(b"GET /v1/changes", lambda: (roll_back(), done.set())))
     laptop.save({"plan": "second", "thesis": "years of work"})
     laptop.sync()
     assert done.is_set() and {"plan": "second", "thesis": "years of work"}.items() <= laptop.files.items()
     assert remote_paths(laptop) == laptop.files.keys()
 
 
-def test_an_agent_that_writes_before_it_reads_the_feed_overwrites_nothing(server, laptop, line, roll_back):
+def test_an_agent_that_writes_before_it_reads_the_feed_overwrites_nothing(server, laptop, network, roll_back):
     def edit_after_rollback():
         roll_back()
         server.sign_in("ada", laptop.password).send("PUT", f"content/{laptop.remote}/plan", b"from the desktop")
 
     laptop.save({"plan": "second"})
     laptop.start()
-    line.before(b"POST /v1/batch", edit_after_rollback)
+    network.before(b"POST /v1/batch", edit_after_rollback)
     laptop.save({"plan": "third"})
     wait_for("both edits are kept", lambda: sorted(laptop.files.values()) == ["from the desktop", "third"], 60)
 
@@ -111,8 +111,9 @@ def test_other_clients_are_told_to_list_again(server, laptop, roll_back):
     assert remote_file(laptop, "b")["id"] != lost["id"]
     for cursor in cursors:
         assert api.send("GET", f"changes?since={cursor}&wait=20")["reset"]
-        api.send("GET", f"changes?since={cursor}&life={before['life']}", status=409)
-    assert not api.send("GET", f"changes?since={before['cursor']}&life={before['life']}")["reset"]
+        api.send("GET", f"changes?since={cursor}&restore_generation={before['restore_generation']}", status=409)
+    path = f"changes?since={before['cursor']}&restore_generation={before['restore_generation']}"
+    assert not api.send("GET", path)["reset"]
 
     refused = state()
     assert refused[0] == fingerprint

@@ -96,7 +96,7 @@ def test_the_last_administrator_cannot_be_demoted(own_cluster):
     own_cluster.admin("user", "demote", last.name)
 
 
-def test_remove_without_an_heir_needs_confirmation(cluster, user):
+def test_remove_without_a_new_owner_needs_confirmation(cluster, user):
     assert "--yes" in cluster.admin("user", "remove", user.name, "--transfer-to", "nobody", fails=True)
     assert user.name in cluster.admin("user", "list")
     cluster.admin("user", "remove", user.name, "--transfer-to", "nobody", "--yes")

@@ -1,4 +1,4 @@
-"""A cache node that reaches its cluster through a line with a delay and a limited rate."""
+"""A cache node that reaches its cluster through a network with a delay and a limited rate."""
 
 import asyncio
 import contextlib
@@ -9,7 +9,7 @@ import threading
 from support.cluster import Client, Cluster, wait_for
 
 
-class LongLine:
+class DistantNetwork:
     """Forwards TCP connections as a long-distance link would. Use it in a `with` statement.
 
     Every byte is delayed by half the round trip, and a new connection by a whole one. All connections share the rate.
@@ -104,11 +104,11 @@ class LongLine:
 
 
 class ClusterWithCache(Cluster):
-    """A cluster, and a cache node behind `line` that serves the clients on this machine."""
+    """A cluster, and a cache node behind `network` that serves the clients on this machine."""
 
-    def __init__(self, directory, line, nodes=3, node_options=()):
+    def __init__(self, directory, network, nodes=3, node_options=()):
         super().__init__(directory, nodes, node_options)
-        self.line, self.cache = line, nodes + 1
+        self.network, self.cache = network, nodes + 1
 
     def __enter__(self):
         with contextlib.ExitStack() as stack:
@@ -120,7 +120,7 @@ class ClusterWithCache(Cluster):
             self.kill(self.cache)
             self.configure("--networks", "127.0.0.0/8")
             path = self.directory / f"node-{self.cache}/identity/node.conf"
-            routes = ",".join(f"{node}@{self.line.to(self.setting(node, 'peer'))}" for node in self.nodes)
+            routes = ",".join(f"{node}@{self.network.to(self.setting(node, 'peer'))}" for node in self.nodes)
             path.write_text(f"{path.read_text()}routes = {routes}\n")
             self.start(self.cache)
             self.cache_url = f"http://{self.setting(self.cache, 'edge')}"

@@ -6,7 +6,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from support.weak_line import WeakLine
+from support.flaky_network import FlakyNetwork
 from web.visitor import text_file, write_files
 
 CHUNK_BYTES = 4 << 20
@@ -46,18 +46,18 @@ def sent_chunks(visitor):
 @pytest.mark.long
 def test_an_upload_survives_a_lost_connection_and_resumes_in_another_browser(user, visit, sign_in, draft, tmp_path):
     film = write_files(tmp_path, {"film.bin": os.urandom(40 << 20)}) / "film.bin"
-    with WeakLine(user.edge, limit_bytes=20_000_000) as line:
+    with FlakyNetwork(user.edge, limit_bytes=20_000_000) as network:
         # Without other edges, the web app can't fail over.
-        ada = visit(f"http://{line.address}/ui/", allow=["net::ERR_", "WebSocket"],
+        ada = visit(f"http://{network.address}/ui/", allow=["net::ERR_", "WebSocket"],
                     routes={"**/ui/edges.json": lambda route: route.fulfill(json=[])}).sign_in(user)
         ada.upload(film)
         # The browser counts bytes in socket buffers, so it is up to four chunks ahead of the server.
         partly_sent = ada.uploads.get_by_text(re.compile(r"^[4-9]\d%"))
         retrying = ada.uploads.get_by_text("Connection lost. Retrying…")
         expect(partly_sent).to_be_visible()
-        line.cut()
+        network.cut()
         expect(retrying).to_be_visible()
-        line.restore(limit_bytes=9_000_000)
+        network.restore(limit_bytes=9_000_000)
         expect(retrying).to_be_hidden()
         expect(partly_sent).to_be_visible()
         ada.press("Pause")

@@ -15,7 +15,7 @@ import pytest
 
 from support.cluster import wait_for
 from support.sync_client import Device
-from support.weak_line import WeakLine
+from support.flaky_network import FlakyNetwork
 
 pytestmark = pytest.mark.long
 
@@ -69,10 +69,10 @@ def test_moving_a_folder_transfers_no_file(devices):
 
 
 def test_a_bulk_upload_carries_a_hundred_files(user, tmp_path):
-    with WeakLine(user.edge) as line:
+    with FlakyNetwork(user.edge) as network:
         # Version 3.7 has bulk uploads, but isn't offered them because it can't send an empty file that way.
-        line.replacements[b"mirall/3."] = b"mirall/9."
-        sender = Device(tmp_path, "sender", user, line.url)
+        network.replacements[b"mirall/3."] = b"mirall/9."
+        sender = Device(tmp_path, "sender", user, network.url)
         for mtime in 1_600_000_000, 1_700_000_000:
             for number in range(FILES):
                 os.utime(sender.write(f"many/ä {number}", os.urandom(1_000)), (mtime, mtime))

@@ -7,7 +7,7 @@ import pytest
 
 from support.cluster import wait_for
 from support.sync_client import Device, OwnCloudDevice
-from support.weak_line import WeakLine
+from support.flaky_network import FlakyNetwork
 from support.webdav import home, is_error_shown, share
 
 pytestmark = pytest.mark.long
@@ -21,9 +21,9 @@ class Race:
     All paths are relative to `plans`.
     """
 
-    def __init__(self, cluster, directory, line, kind):
+    def __init__(self, cluster, directory, network, kind):
         self.owner = user = cluster.add_user()
-        self.line = line
+        self.network = network
         self.remote = f"{user.name}/top/plans" if kind == "shared" else f"{user.name}/plans"
         self.local = f"top ({user.name})/plans" if kind == "shared" else "plans"
         # The client asks the user if all files seem to be gone.
@@ -31,7 +31,7 @@ class Race:
         if kind == "shared":
             user = cluster.add_user()
             share(self.owner, "top", user)
-        self.device = (OwnCloudDevice if kind == "owncloud" else Device)(directory, "device", user, line.url)
+        self.device = (OwnCloudDevice if kind == "owncloud" else Device)(directory, "device", user, network.url)
         self.device.folder /= self.local
         wait_for("the device has the folder", lambda: self.device.try_sync() and self.device.paths(), seconds=60)
 
@@ -57,13 +57,13 @@ class Race:
     def before(self, method, path, action):
         """Holds back a request of the client until an action is done."""
         target = urllib.parse.quote(f"{home(self.device.user)}{self.local}/{path}", safe="/()")
-        self.line.before(f"{method} {target} ".encode(), action)
+        self.network.before(f"{method} {target} ".encode(), action)
 
     def delete(self, path, meanwhile=lambda: None):
         """Deletes an item on the device and syncs. `meanwhile` runs while the client's DELETE is in flight."""
         item = self.device.folder / path
         shutil.rmtree(item) if item.is_dir() else item.unlink()
-        self.line.before(b"DELETE ", meanwhile)
+        self.network.before(b"DELETE ", meanwhile)
         self.settle()
 
     def settle(self):
@@ -80,9 +80,9 @@ class Race:
 
 @pytest.fixture(params=["nextcloud", "shared", "owncloud"])
 def race(request, cluster, tmp_path):
-    with WeakLine(cluster.proxy.address) as line:
-        yield Race(cluster, tmp_path, line, request.param)
-    assert not line.hooks, "the client never sent these requests"
+    with FlakyNetwork(cluster.proxy.address) as network:
+        yield Race(cluster, tmp_path, network, request.param)
+    assert not network.hooks, "the client never sent these requests"
 
 
 def test_an_edit_wins_over_a_deletion(race):

@@ -18,9 +18,9 @@ extension ClusterTests {
             try await fixture.client.objects.put(bytes: content, as: object)
             try await fixture.client.objects.put(bytes: [1, 2, 3], as: other)
             let link = try await fixture.client.links.create(
-                LinkTerms(object, expiresInSeconds: 600))
+                SignedURLOptions(object, expiresInSeconds: 600))
             let otherLink = try await fixture.client.links.create(
-                LinkTerms(other, expiresInSeconds: 600))
+                SignedURLOptions(other, expiresInSeconds: 600))
             for edge in fixture.cluster.variables.edges {
                 let answer = try await fixture.fetch(link.target, from: edge)
                 #expect(answer.status == .ok)

@@ -17,7 +17,7 @@ extension ClusterTests {
             try await fixture.client.objects.ensureBucket("purged")
             try await fixture.client.objects.put(bytes: [0], as: object)
             let link = try await fixture.client.links.create(
-                LinkTerms(object, expiresInSeconds: 600))
+                SignedURLOptions(object, expiresInSeconds: 600))
             var spans: [Duration] = []
             for round in 1...30 as ClosedRange<UInt8> {
                 // Warm each edge's cache, and refresh its contact with the group.

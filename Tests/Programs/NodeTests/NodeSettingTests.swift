@@ -101,7 +101,7 @@ import Testing
         #expect(options.log.snapshots.bytesPerSecond == 9 << 20)
         #expect(options.log.invalidationsKept == 4_096)
         #expect(options.placement.storeTimeout == .seconds(120))
-        #expect(options.janitor.copyBytesPerSecond == 10 << 20)
+        #expect(options.maintenance.copyBytesPerSecond == 10 << 20)
     }
 
     @Test func `garbage collection settings reach their properties`() throws {
@@ -113,12 +113,12 @@ import Testing
             """)
         #expect(options.sweep.grace == .seconds(7_200))
         #expect(options.sweep.graceWhenFull == .seconds(60))
-        #expect(options.janitor.orphanGrace == .seconds(10_800))
+        #expect(options.maintenance.orphanGrace == .seconds(10_800))
         #expect(options.access.uploadLifetime == .seconds(3_600))
         #expect(options.sweep.uploadTimeout == .seconds(172_800))
         #expect(options.sweep.period == .seconds(7))
-        #expect(options.janitor.pullPeriod == .seconds(8))
-        #expect(options.janitor.scanPeriod == .seconds(540))
+        #expect(options.maintenance.pullPeriod == .seconds(8))
+        #expect(options.maintenance.scanPeriod == .seconds(540))
         #expect(options.sweep.auditPeriod == .seconds(600))
     }
 

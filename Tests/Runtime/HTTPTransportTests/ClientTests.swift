@@ -216,12 +216,12 @@ extension HTTPClient {
                     .put, "/echo", endpoint, body: .stream(length: 3) { throw Broken() },
                     deadline: soon)
             }
-            await #expect(throws: HTTPClientError.bodyLengthMismatch(stated: 3, given: 4)) {
+            await #expect(throws: HTTPClientError.bodyLengthMismatch(declared: 3, given: 4)) {
                 try await client.text(
                     .put, "/echo", endpoint,
                     body: .stream(length: 3) { [1, 2, 3, 4] }, deadline: soon)
             }
-            await #expect(throws: HTTPClientError.bodyLengthMismatch(stated: 3, given: 0)) {
+            await #expect(throws: HTTPClientError.bodyLengthMismatch(declared: 3, given: 0)) {
                 try await client.text(
                     .put, "/echo", endpoint, body: .stream(length: 3) { nil }, deadline: soon)
             }

@@ -221,12 +221,12 @@ func serve(
         let responder = Responding { request, exchange in
             try exchange.start(OutgoingResponse(.ok), length: 3)
             if request.head.path.elementsEqual("/more".utf8) {
-                await #expect(throws: HTTPExchangeError.lengthMismatch(stated: 3, written: 4)) {
+                await #expect(throws: HTTPExchangeError.lengthMismatch(declared: 3, written: 4)) {
                     try await exchange.write(Array("four".utf8))
                 }
             } else {
                 try await exchange.write(Array("2!".utf8))
-                #expect(throws: HTTPExchangeError.lengthMismatch(stated: 3, written: 2)) {
+                #expect(throws: HTTPExchangeError.lengthMismatch(declared: 3, written: 2)) {
                     try exchange.finish()
                 }
             }

@@ -12,8 +12,8 @@ import Testing
             ("a.txt", nil, "text/plain"), ("a.log", "a/b", "a/b"), (".txt", nil, nil),
         ] as [(String, String?, String?)])
     func `the extension takes precedence over the uploaded type`(
-        name: String, stated: String?, expected: String?
+        name: String, declared: String?, expected: String?
     ) {
-        #expect(self.table.type(ofFileNamed: name, stated: stated) == expected)
+        #expect(self.table.type(ofFileNamed: name, declared: declared) == expected)
     }
 }

@@ -14,7 +14,7 @@ struct CloneScenarioTests {
     private static func testbed() throws -> Testbed {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
-        settings.janitor.firstHoldingsCheck = .seconds(3600)
+        settings.maintenance.firstHoldingsCheck = .seconds(3600)
         return try Testbed(settings)
     }
 
@@ -72,7 +72,7 @@ struct CloneScenarioTests {
             testbed.cluster.restart(testbed[2])
 
             try await testbed.wait("the store is refilled") {
-                $0.cluster.node(on: $0[2])?.janitor?.counters.copiesMade.value == 3
+                $0.cluster.node(on: $0[2])?.maintenance?.counters.copiesMade.value == 3
             }
             testbed.cluster.lose(testbed[0])
             try await testbed.expect([name: body])

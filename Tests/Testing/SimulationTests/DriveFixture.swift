@@ -166,7 +166,7 @@ final class DriveFixture {
                         let upload = try await uploads.upload(
                             name, of: Subject(user), deadline: deadline)
                         _ = try await uploads.store(
-                            number, of: upload, name, BytesSource(part), stated: DeclaredBody(),
+                            number, of: upload, name, BytesSource(part), declared: DeclaredBody(),
                             by: Subject(user), on: loop, deadline: deadline)
                         return true
                     } catch {

@@ -32,7 +32,7 @@ struct GarbageScenarioTests {
             try await testbed.expectOnlyLiveChunks(of: [kept, changed, gone])
             try await testbed.expect([kept: bytes(600_000, 0), changed: bytes(300_000, 9)])
             #expect(testbed.total { $0.meta?.dutyReports.sweep.marked.value ?? 0 } >= 6)
-            #expect(testbed.total { $0.janitor?.counters.deleted.value ?? 0 } >= 18)
+            #expect(testbed.total { $0.maintenance?.counters.deleted.value ?? 0 } >= 18)
             try await testbed.wait("an audit") {
                 $0.total { $0.meta?.dutyReports.audit.audits.value ?? 0 } > 2
             }
@@ -97,7 +97,7 @@ struct GarbageScenarioTests {
             try await testbed.wait("the edge is back") { $0.cluster.running.count == 5 }
             try await testbed.expectOnlyLiveChunks(of: [kept, never])
             try await testbed.expect([kept: bytes(600_000)])
-            #expect(testbed.total { $0.janitor?.counters.marked.value ?? 0 } > 0)
+            #expect(testbed.total { $0.maintenance?.counters.marked.value ?? 0 } > 0)
         }
     }
 
@@ -179,10 +179,10 @@ extension Testbed {
     fileprivate func crashRepeatedly(_ count: Int, _ random: inout SeededGenerator) async {
         for _ in 0..<count {
             let machine = self[Int.random(in: 0..<5, using: &random)]
-            let life = Duration.milliseconds(Int.random(in: 100...1_500, using: &random))
+            let uptime = Duration.milliseconds(Int.random(in: 100...1_500, using: &random))
             let death = Duration.milliseconds(Int.random(in: 100...1_500, using: &random))
             do {
-                try await self.simulator.loop.sleep(for: life)
+                try await self.simulator.loop.sleep(for: uptime)
                 if Bool.random(using: &random) { machine.crash() } else { machine.powerCut() }
                 try await self.simulator.loop.sleep(for: death)
                 self.cluster.restart(machine)

@@ -108,7 +108,7 @@ extension Testbed {
     ) async throws -> SignedLink {
         let path = RemotePath(bucket: self.client.bucket.text, key: key)
         return try await self.requestEdge(of: machine) { client throws(FileClientError) in
-            try await client.links.create(LinkTerms(path, expiresInSeconds: 3_600))
+            try await client.links.create(SignedURLOptions(path, expiresInSeconds: 3_600))
         }
     }
 

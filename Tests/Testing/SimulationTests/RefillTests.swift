@@ -11,7 +11,7 @@ struct RefillTests {
     @Test func `a node that lost its chunk directory gets its copies back`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
-        settings.janitor.firstHoldingsCheck = .seconds(3600)
+        settings.maintenance.firstHoldingsCheck = .seconds(3600)
         try Testbed(settings).run { testbed in
             let name = try key("three chunks")
             try await testbed.retry { await $0.put(name, bytes(700_000), through: testbed[0]) }
@@ -28,7 +28,7 @@ struct RefillTests {
             testbed.cluster.start(machine)
 
             try await testbed.wait("the store is refilled") {
-                $0.cluster.node(on: machine)?.janitor?.counters.copiesMade.value == 3
+                $0.cluster.node(on: machine)?.maintenance?.counters.copiesMade.value == 3
             }
         }
     }

@@ -99,7 +99,7 @@ struct RepairScenarioTests {
             #expect(found.body == bytes(200_000))
             // The counter only includes copies that were read back.
             try await testbed.wait("the copy is repaired") { testbed in
-                testbed.total { $0.janitor?.counters.copiesMade.value ?? 0 } == 1
+                testbed.total { $0.maintenance?.counters.copiesMade.value ?? 0 } == 1
             }
             try await testbed.awaitRepair()
         }
@@ -137,9 +137,9 @@ extension RepairScenarioTests {
         var settings = SimulatedClusterSettings()
         settings.zones = ["a", "b", "c", "d", "e"]
         // A round has time for only one page, and the lost chunks fill one.
-        settings.janitor.copiesPerPage = 2
-        settings.janitor.copyBytesPerSecond = 64 << 10
-        settings.janitor.repairRoundDuration = .seconds(1)
+        settings.maintenance.copiesPerPage = 2
+        settings.maintenance.copyBytesPerSecond = 64 << 10
+        settings.maintenance.repairRoundDuration = .seconds(1)
         try Testbed(seed: 81, settings).run(within: .seconds(900)) { testbed in
             let objects = try await testbed.putLarge(30)
             let held = try await testbed.inventories()
@@ -174,10 +174,10 @@ extension RepairScenarioTests {
             let objects = try await testbed.putLarge(10)
             let hasPendingCopies = { () -> Bool in testbed.pendingCopies > 0 }
             try await testbed.wait("copies are pending") { _ in hasPendingCopies() }
-            let janitor = try #require(testbed.cluster.node(on: full)?.janitor)
-            let errors = janitor.counters.errors.value
+            let maintenance = try #require(testbed.cluster.node(on: full)?.maintenance)
+            let errors = maintenance.counters.errors.value
             try await testbed.simulator.loop.sleep(for: .seconds(60))
-            #expect(hasPendingCopies() && janitor.counters.errors.value == errors)
+            #expect(hasPendingCopies() && maintenance.counters.errors.value == errors)
             full.disk.capacityBytes = 64 << 30
             try await testbed.awaitRepair()
             try await testbed.expect(objects)
@@ -206,7 +206,7 @@ extension RepairScenarioTests {
 extension RareEvent {
     static let lostChunks = RareEvent(
         "chunks that a disk lost silently are detected and repaired",
-        "holdfast_janitor_lost_chunks_total", on: { try Testbed(seed: 78) }
+        "holdfast_store_lost_chunks_total", on: { try Testbed(seed: 78) }
     ) { testbed in
         let objects = try await testbed.putLarge(8)
         let victim = testbed[2]
@@ -218,7 +218,7 @@ extension RareEvent {
         }
         testbed.cluster.restart(victim)
         try await testbed.wait("all lost chunks are detected") { testbed in
-            testbed.sum(of: "holdfast_janitor_lost_chunks_total") == chunks
+            testbed.sum(of: "holdfast_store_lost_chunks_total") == chunks
         }
         try await testbed.awaitRepair()
 

@@ -16,8 +16,8 @@ import Testing
     ) throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
-        settings.janitor.scrubPeriod = period
-        settings.janitor.copyBytesPerSecond = 300_000
+        settings.maintenance.scrubPeriod = period
+        settings.maintenance.copyBytesPerSecond = 300_000
         try Testbed(seed: 76, settings).run { testbed in
             _ = try await testbed.putLarge(4)
             try await testbed.wait("every store has every chunk") { testbed in
@@ -43,7 +43,7 @@ import Testing
     }
 
     private static func status(_ index: Int, _ testbed: Testbed) -> ScrubStatus? {
-        testbed.cluster.node(on: testbed[index])?.janitor?.scrubStatus
+        testbed.cluster.node(on: testbed[index])?.maintenance?.scrubStatus
     }
 
     private static func corrupt(_ machine: SimulatedNode) throws {
@@ -57,7 +57,7 @@ import Testing
             let first = try await Self.scrub(testbed)
             #expect(first.map { $0.status?.badChunks } == [0, 1, 0])
             try await testbed.wait("the repair is logged") { testbed in
-                testbed.total { $0.janitor?.counters.copiesMade.value ?? 0 } > 0
+                testbed.total { $0.maintenance?.counters.copiesMade.value ?? 0 } > 0
             }
             #expect(
                 testbed.simulator.trace.lines.count { $0.contains("repaired a bad chunk") } == 1)
@@ -68,7 +68,7 @@ import Testing
 
     @Test func `a scrub doesn't count a stray copy, which nothing would repair`() throws {
         var settings = SimulatedClusterSettings()
-        settings.janitor.orphanGrace = .seconds(3_600)
+        settings.maintenance.orphanGrace = .seconds(3_600)
         try Testbed(seed: 76, settings).run { testbed in
             let name = try key("one-chunk")
             try await testbed.retry { await $0.put(name, bytes(200_000), through: testbed[0]) }
@@ -80,7 +80,7 @@ import Testing
             try Self.corrupt(testbed[other])
             let reports = try await Self.scrub(testbed)
             #expect(reports.map { $0.status?.badChunks } == [0, 0, 0, 0, 0])
-            #expect(try testbed.node(other).janitor?.counters.corrupt.value == 1)
+            #expect(try testbed.node(other).maintenance?.counters.corrupt.value == 1)
         }
     }
 
@@ -124,15 +124,15 @@ import Testing
             try await testbed.wait("a scrub is under way") {
                 Self.status(1, $0)?.current?.checkedChunks == 2
             }
-            let janitor = try #require(try testbed.node(1).janitor)
-            _ = await testbed.cluster.run(on: testbed[1]) { await janitor.stop() }
-            let stopped = try #require(janitor.scrubStatus.current)
+            let maintenance = try #require(try testbed.node(1).maintenance)
+            _ = await testbed.cluster.run(on: testbed[1]) { await maintenance.stop() }
+            let stopped = try #require(maintenance.scrubStatus.current)
             testbed[1].crash()
             testbed.cluster.restart(testbed[1])
             try await testbed.wait("it ends") {
                 Self.status(1, $0)?.last?.started == stopped.started
             }
-            let read = try testbed.node(1).janitor?.counters.scrubbed.value
+            let read = try testbed.node(1).maintenance?.counters.scrubbed.value
             #expect(read == stopped.totalChunks - stopped.checkedChunks)
         }
     }

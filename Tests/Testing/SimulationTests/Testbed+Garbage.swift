@@ -22,11 +22,11 @@ extension Testbed {
         settings.sweep.period = .milliseconds(500)
         settings.sweep.auditPeriod = .seconds(3)
         settings.sweep.uploadTimeout = .seconds(20)
-        settings.janitor.pullPeriod = .milliseconds(500)
-        settings.janitor.orphanGrace = orphanGrace
-        settings.janitor.scanPeriod = .seconds(2)
-        settings.janitor.stepPause = .milliseconds(50)
-        settings.janitor.chunksPerStep = 7
+        settings.maintenance.pullPeriod = .milliseconds(500)
+        settings.maintenance.orphanGrace = orphanGrace
+        settings.maintenance.scanPeriod = .seconds(2)
+        settings.maintenance.stepPause = .milliseconds(50)
+        settings.maintenance.chunksPerStep = 7
         settings.access.uploadLifetime = .seconds(30)
         return try Testbed(seed: seed, settings)
     }

@@ -58,13 +58,13 @@ package struct RestoreRun: Sendable {
     /// - Throws: `BackupError.restoreRefused` if the cluster isn't new and empty, or an error of
     ///   the repository or the cluster.
     package func run(progress: (Totals) -> Void) async throws(BackupError) -> Totals? {
-        let earlier = try await self.ask(RestoreQuery(), in: .system)
+        let earlier = try await self.query(RestoreQuery(), in: .system)
             .flatMap { $0.source == self.source ? $0 : nil }
         if earlier?.isFinished == true { return nil }
         // Check everything before the first change, so that a refusal leaves the cluster as it was.
         for range in try await self.ranges() {
             let command = VacateSlots(slots: range.slots, epoch: earlier?.epoch ?? Epoch(.max))
-            _ = try Self.isVacant(try await self.ask(VacancyQuery(command), in: range.group))
+            _ = try Self.isVacant(try await self.query(VacancyQuery(command), in: range.group))
         }
         let survey = try await self.survey()
         try await self.require(survey.clusterVersion)
@@ -75,7 +75,7 @@ package struct RestoreRun: Sendable {
         var vacant: [SlotAssignment] = []
         for range in try await self.ranges() {
             let command = VacateSlots(slots: range.slots, epoch: restore.epoch)
-            if try Self.isVacant(try await self.decide(command, in: range.group)) {
+            if try Self.isVacant(try await self.propose(command, in: range.group)) {
                 vacant.append(range)
             }
         }
@@ -86,7 +86,7 @@ package struct RestoreRun: Sendable {
             let adopt = AdoptSlots(
                 slots: range.slots, epoch: restore.epoch, versionFloor: plan.versionFloor,
                 clock: survey.clock)
-            guard case .slotsAdopted = try await self.decide(adopt, in: range.group) else {
+            guard case .slotsAdopted = try await self.propose(adopt, in: range.group) else {
                 throw .restoreRefused(.slotsBusy)
             }
         }
@@ -168,20 +168,20 @@ package struct RestoreRun: Sendable {
 
     private func record(isFinished: Bool) async throws(BackupError) -> Restore {
         let record = RecordRestore(source: self.source, isFinished: isFinished)
-        _ = try await self.decide(record, in: .system)
-        guard let restore = try await self.ask(RestoreQuery(), in: .system),
+        _ = try await self.propose(record, in: .system)
+        guard let restore = try await self.query(RestoreQuery(), in: .system),
             restore.source == self.source
         else { throw .restoreRefused(.slotsBusy) }
         return restore
     }
 
     private func add(_ key: LinkKey) async throws(BackupError) {
-        guard try await self.decide(AddLinkKey(key), in: .system) == .linkKeyAdded else {
+        guard try await self.propose(AddLinkKey(key), in: .system) == .linkKeyAdded else {
             throw .restoreRefused(.signerKey(key.id))
         }
     }
 
-    func decide<C: Command>(_ command: C, in group: GroupID) async throws(BackupError) -> C.Outcome
+    func propose<C: Command>(_ command: C, in group: GroupID) async throws(BackupError) -> C.Outcome
     {
         let result: Result<C.Outcome, CommandRefusal>
         do {
@@ -192,7 +192,8 @@ package struct RestoreRun: Sendable {
         }
     }
 
-    private func ask<Q: Query>(_ query: Q, in group: GroupID) async throws(BackupError) -> Q.Answer?
+    private func query<Q: Query>(_ query: Q, in group: GroupID) async throws(BackupError) -> Q
+        .Answer?
     {
         do {
             return try await self.cluster.query(

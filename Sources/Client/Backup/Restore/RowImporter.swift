@@ -42,7 +42,7 @@ struct RowImporter {
             let clear = ClearImport(slots: range.slots, epoch: epoch)
             // Each command erases some rows.
             while true {
-                guard case .rowsErased(let isDone) = try await run.decide(clear, in: range.group)
+                guard case .rowsErased(let isDone) = try await run.propose(clear, in: range.group)
                 else { throw .restoreRefused(.slotsBusy) }
                 if isDone { break }
             }
@@ -115,7 +115,7 @@ struct RowImporter {
         _ rows: [ImportedRow], as number: UInt64, to range: SlotAssignment
     ) async throws(BackupError) -> UInt64 {
         let command = ImportRows(slots: range.slots, epoch: self.epoch, batch: number, rows: rows)
-        switch try await self.run.decide(command, in: range.group) {
+        switch try await self.run.propose(command, in: range.group) {
         case .rowsImported(let batches): return batches
         case .staleEpoch, .slotsNotImported: throw .restoreRefused(.slotsBusy)
         case .malformed, .limitReached:

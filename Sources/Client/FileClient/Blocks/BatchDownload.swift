@@ -12,7 +12,8 @@ struct BatchDownload: Sendable {
     /// Smaller files arrive sooner in a batch from an edge than one by one from a cache node, which
     /// asks an edge about each.
     private static let minCachedBytes = 32 << 10
-    /// The requests to a cache node for each that suits the line. They mostly wait for its leases.
+    /// The requests to a cache node for each that suits the connection. They mostly wait for its
+    /// leases.
     private static let cacheRequestsPerSlot = 4
 
     /// Downloads small files: the larger ones from the client's cache node if it has
@@ -67,7 +68,8 @@ struct BatchDownload: Sendable {
                 wanted.map {
                     ["id": .text($0.remote.file), "version_id": .text($0.remote.version)]
                 },
-                life: wanted.first?.remote.life, about: self.subject, through: self.client.edges,
+                restoreGeneration: wanted.first?.remote.restoreGeneration, about: self.subject,
+                through: self.client.edges,
                 &attempts)
             for _ in wanted {
                 guard let result = try await response.smallFile() else { break }

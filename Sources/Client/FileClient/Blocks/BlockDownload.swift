@@ -58,7 +58,7 @@ struct BlockDownload: Sendable {
             }
             var wrong = try await self.build(rest, of: hashes, copies)
             // The base has changed, or the response was damaged.
-            for _ in 0..<TransferLimits.maxCorruptResponses where !wrong.isEmpty {
+            for _ in 0..<TransferBounds.maxCorruptResponses where !wrong.isEmpty {
                 wrong = try await self.build(wrong.map(\.block), of: hashes, CopyList())
             }
             guard let (block, hash) = wrong.first else { return }

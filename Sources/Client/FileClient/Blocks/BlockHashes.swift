@@ -86,7 +86,7 @@ extension File {
         _ range: Range<UInt64>,
         _ take: (_ bytes: [UInt8], _ offset: UInt64) throws(FileError) -> Void
     ) throws(FileError) {
-        let step = TransferLimits.readBytes
+        let step = TransferBounds.readBytes
         for offset in stride(from: range.lowerBound, to: range.upperBound, by: step) {
             try take(try self.read(min(step, Int(range.upperBound - offset)), at: offset), offset)
         }
@@ -94,11 +94,11 @@ extension File {
 }
 
 extension FileClient {
-    /// Returns how many of `count` blocks to transfer in one request: what suits the line, but few
-    /// enough to keep several requests in flight.
+    /// Returns how many of `count` blocks to transfer in one request: what suits the connection,
+    /// but few enough to keep several requests in flight.
     func blocksPerRequest(of count: Int) -> Int {
-        let pace = self.edges.line.pace
-        let suitable = pace.requestBytes / Int(BlockHashes.blockBytes)
-        return max(1, min(suitable, count / (4 * pace.requestsInFlight)))
+        let transferLimits = self.edges.network.transferLimits
+        let suitable = transferLimits.requestBytes / Int(BlockHashes.blockBytes)
+        return max(1, min(suitable, count / (4 * transferLimits.requestsInFlight)))
     }
 }

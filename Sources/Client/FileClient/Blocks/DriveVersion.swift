@@ -17,8 +17,8 @@ struct DriveVersion: Sendable {
     /// The file's ID.
     let file: String
     let version: String
-    /// See `RemoteFolder.life`. It is `nil` if the file was looked up just now.
-    var life: String?
+    /// See `RemoteFolder.restoreGeneration`. It is `nil` if the file was looked up just now.
+    var restoreGeneration: String?
     /// What error messages should name.
     let subject: String
 
@@ -92,7 +92,8 @@ struct DriveVersion: Sendable {
                         "ranges": .array(pairs),
                     ]
                 ],
-                life: self.life, about: self.subject, through: self.client.edges, &attempts)
+                restoreGeneration: self.restoreGeneration, about: self.subject,
+                through: self.client.edges, &attempts)
             defer { response.close() }
             var left = wanted.reduce(0) { $0 + $1.count }
             try await response.begin(expectingBytes: left)

@@ -25,23 +25,24 @@ final class CacheNodeClient: Sendable {
         var cooldownEnd: Instant?
     }
 
-    private let line: Line
+    private let network: MeteredNetwork
     private let http: HTTPClient
     private let requiresTLS: Bool
     private let onFailure: @Sendable (FailedAttempt) -> Void
     private let state = Mutex(State())
 
     init(
-        _ environment: any Environment, line: Line, options: FileClientOptions,
+        _ environment: any Environment, network: MeteredNetwork, options: FileClientOptions,
         security: (any ChannelSecurity)?
     ) {
         var settings = HTTPClientSettings()
         settings.connectTimeout = Self.connectTimeout
         settings.minBytesPerSecond = Self.minBytesPerSecond
         settings.rateWindow = Self.stallTimeout
-        self.http = HTTPClient(environment, loop: line.loop, security: security, settings: settings)
-        { stream, _ in WatchedStream(stream) { $0 >= Self.stallTimeout } }
-        self.line = line
+        self.http = HTTPClient(
+            environment, loop: network.loop, security: security, settings: settings
+        ) { stream, _ in WatchedStream(stream) { $0 >= Self.stallTimeout } }
+        self.network = network
         self.requiresTLS = options.edges.allSatisfy(\.isSecure)
         self.onFailure = options.onCacheFailure
     }
@@ -54,7 +55,7 @@ final class CacheNodeClient: Sendable {
 
     /// Whether the client has a cache node that hasn't failed recently.
     var isUsable: Bool {
-        let now = self.line.loop.now
+        let now = self.network.loop.now
         return self.state.withLock { $0.node != nil && $0.cooldownEnd ?? now <= now }
     }
 
@@ -82,11 +83,12 @@ final class CacheNodeClient: Sendable {
         while !rest.isEmpty {
             let bytes: [UInt8]
             do throws(HTTPClientError) {
-                let limit = self.line.turnBytes(.download) ?? TransferLimits.readBytes
+                let limit = self.network.turnBytes(.download) ?? TransferBounds.readBytes
                 bytes = try await response.read(upTo: min(rest.count, limit))
                 if bytes.isEmpty { throw .responseTruncated }
-                // The bandwidth limit applies, but the estimates describe the line to the edges.
-                try await self.line.move(bytes.count, .download)
+                // The bandwidth limit applies, but the estimates describe the connection to the
+                // edges.
+                try await self.network.move(bytes.count, .download)
             } catch {
                 self.failed(error, at: node)
                 return false
@@ -110,7 +112,7 @@ final class CacheNodeClient: Sendable {
         do throws(HTTPClientError) {
             let response = try await self.http.send(
                 request, to: node.endpoint,
-                deadline: self.line.loop.now + Self.connectTimeout + Self.stallTimeout)
+                deadline: self.network.loop.now + Self.connectTimeout + Self.stallTimeout)
             let status = response.head.status
             if status == (isWhole ? .ok : .partialContent) { return response }
             // These concern one URL, such as that of a version that was just deleted.
@@ -139,7 +141,7 @@ final class CacheNodeClient: Sendable {
 
     /// Avoids the node for a while.
     func avoid(for duration: Duration = CacheNodeClient.cooldown) {
-        let end = self.line.loop.now + duration
+        let end = self.network.loop.now + duration
         self.state.withLock { $0.cooldownEnd = max($0.cooldownEnd ?? end, end) }
     }
 }

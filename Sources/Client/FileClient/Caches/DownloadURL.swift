@@ -33,7 +33,7 @@ struct DownloadURL: Sendable {
         request.acceptsCompression = true
         request.triesEachEdgeOnce = !retries
         let document: JSONValue = [
-            "life": first.life.json,
+            "restore_generation": first.restoreGeneration.json,
             "files": .array(
                 versions.map { ["id": .text($0.file), "version_id": .text($0.version)] }),
         ]

@@ -25,12 +25,14 @@ struct BatchRequest: Sendable {
 
     /// Sends the request, and returns each change's `file`, which is `nil` for a deletion.
     ///
-    /// - Parameter life: See `RemoteFolder.life`.
+    /// - Parameter restoreGeneration: See `RemoteFolder.restoreGeneration`.
     func send(
-        life: String? = nil, about subject: String, through edges: EdgeClient
+        restoreGeneration: String? = nil, about subject: String, through edges: EdgeClient
     ) async throws(FileClientError) -> [Result<FileDocument?, EdgeRefusal>] {
         guard !self.changes.isEmpty else { return [] }
-        let document: JSONValue = ["life": life.json, "changes": .array(self.changes)]
+        let document: JSONValue = [
+            "restore_generation": restoreGeneration.json, "changes": .array(self.changes),
+        ]
         var body = document.line
         body.reserveCapacity(self.contents.reduce(body.count) { $0 + $1.count })
         for content in self.contents { body += content }

@@ -36,9 +36,9 @@ package struct SharedLinkOptions: Sendable {
 extension DriveClient {
     /// Creates a link and returns its URL. A retry after a lost response may leave a second link.
     package func link(
-        to file: FileDocument, _ terms: SharedLinkOptions
+        to file: FileDocument, _ options: SharedLinkOptions
     ) async throws(FileClientError) -> String {
-        try await self.linkURL(from: ["files", file.id, "links"], terms.document, to: file)
+        try await self.linkURL(from: ["files", file.id, "links"], options.document, to: file)
     }
 
     /// Returns the URL of an existing link, or `nil` if the item has no link with this ID.
@@ -72,11 +72,11 @@ extension DriveClient {
     ///
     /// - Returns: `false` if the item has no link with this ID.
     package func change(
-        link id: String, to file: FileDocument, _ terms: SharedLinkOptions
+        link id: String, to file: FileDocument, _ options: SharedLinkOptions
     ) async throws(FileClientError) -> Bool {
         guard try await self.has(link: id, to: file) else { return false }
         _ = try await self.send(
-            .patch, ["files", file.id, "links", id], terms.document, about: file.path)
+            .patch, ["files", file.id, "links", id], options.document, about: file.path)
         return true
     }
 

@@ -12,7 +12,7 @@ extension DriveClient {
         ofFolder id: String, isDeep: Bool = false, after cursor: String?, about subject: String
     ) async throws(FileClientError) -> (files: [FileDocument], next: String?) {
         let place = cursor.map { [("cursor", $0)] } ?? []
-        let limit = isDeep ? Self.treePageEntries : TransferLimits.pageKeys
+        let limit = isDeep ? Self.treePageEntries : TransferBounds.pageKeys
         let fields =
             "id,parent_id,path,kind,name,size,files,folders,updated_at,modified_at,content_hash,"
             + "version_id,executable"

@@ -18,13 +18,16 @@ final class FetchResponse {
     private var outage: EdgeRefusal?
 
     init(
-        _ files: [JSONValue], life: String?, about subject: String, through edges: EdgeClient,
+        _ files: [JSONValue], restoreGeneration: String?, about subject: String,
+        through edges: EdgeClient,
         _ attempts: inout EdgeAttempts
     ) async throws(FileClientError) {
         var request = EdgeRequest(.post, filesAPI: ["fetch"], subject: subject)
         request.headers = [("content-type", "application/json")]
         request.acceptsCompression = true
-        let document: JSONValue = ["life": life.json, "files": .array(files)]
+        let document: JSONValue = [
+            "restore_generation": restoreGeneration.json, "files": .array(files),
+        ]
         let body = document.bytes
         do throws(FileClientError) {
             self.response = try await edges.send(
@@ -104,7 +107,7 @@ final class FetchResponse {
         guard self.error == nil, self.outage == nil else { return false }
         guard self.buffer.isEmpty else { return true }
         do throws(HTTPClientError) {
-            self.buffer = try await self.response.read(upTo: TransferLimits.readBytes)[...]
+            self.buffer = try await self.response.read(upTo: TransferBounds.readBytes)[...]
             if self.buffer.isEmpty { throw .responseTruncated }
         } catch { self.error = error }
         return self.error == nil

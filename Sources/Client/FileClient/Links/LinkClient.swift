@@ -17,7 +17,7 @@ package struct LinkClient: Sendable {
     let jobs: Int
 
     /// Creates a signed link.
-    package func create(_ wanted: LinkTerms) async throws(FileClientError) -> SignedLink {
+    package func create(_ wanted: SignedURLOptions) async throws(FileClientError) -> SignedLink {
         let isFolder = wanted.scope == .prefix
         var request = EdgeRequest(
             .post, prefix: "/f/",
@@ -35,7 +35,7 @@ package struct LinkClient: Sendable {
 
     /// Creates `count` links, to `path.key` followed by eight digits counting from 00000000.
     package func create(
-        _ wanted: LinkTerms, count: Int
+        _ wanted: SignedURLOptions, count: Int
     ) async throws(FileClientError) -> [SignedLink] {
         var links: [SignedLink] = []
         for start in stride(from: 0, to: count, by: self.jobs) {
@@ -59,7 +59,9 @@ package struct LinkClient: Sendable {
         return links
     }
 
-    private func linkResult(_ request: LinkTerms) async -> Result<SignedLink, FileClientError> {
+    private func linkResult(_ request: SignedURLOptions) async -> Result<
+        SignedLink, FileClientError
+    > {
         do throws(FileClientError) { return .success(try await self.create(request)) } catch {
             return .failure(error)
         }
@@ -113,7 +115,7 @@ package struct LinkClient: Sendable {
                 .post, prefix: "/f/", RemotePath(bucket: bucket), query: [("revoke", "all")]))
     }
 
-    /// Revokes a signed URL and all others with the same terms. Only the bucket's owner may do
+    /// Revokes a signed URL and all others with the same policy. Only the bucket's owner may do
     /// this.
     package func revoke(_ url: CloudFrontURL) async throws(FileClientError) {
         let number = url.claim.revocationID(
@@ -139,7 +141,7 @@ package struct LinkClient: Sendable {
             let response = try await self.edges.exchange(request, with: url.edge)
             reply = (
                 response.head.status,
-                try await response.collect(limit: TransferLimits.maxResponseBytes)
+                try await response.collect(limit: TransferBounds.maxResponseBytes)
             )
         } catch {
             throw .retriesExhausted(

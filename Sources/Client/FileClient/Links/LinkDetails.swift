@@ -2,7 +2,7 @@ import Formats
 import Primitives
 import Signing
 
-/// The decoded terms of a signed link, for display and JSON output.
+/// The decoded policy of a signed link, for display and JSON output.
 package struct LinkDetails: Encodable, Equatable, Sendable {
     package enum Scope: String, Encodable, Sendable {
         case exact

@@ -12,8 +12,8 @@ package struct SignedLink: Equatable, Sendable {
     package var url: String { "\(self.edge)\(self.target)" }
 }
 
-/// The terms of a new signed link.
-@Memberwise package struct LinkTerms: Sendable {
+/// The options of a new signed link.
+@Memberwise package struct SignedURLOptions: Sendable {
     package enum Scope: String, Sendable {
         case exact
         /// Everything in the folder of that name.

@@ -27,7 +27,7 @@ extension ObjectClient {
             while position < range.upperBound {
                 let bytes: [UInt8]
                 do throws(HTTPClientError) {
-                    bytes = try await response.read(upTo: TransferLimits.readBytes)
+                    bytes = try await response.read(upTo: TransferBounds.readBytes)
                     if bytes.isEmpty { throw .responseTruncated }
                 } catch {
                     failure = error
@@ -82,7 +82,7 @@ extension ObjectClient {
             let check = ContentCheck(announcedBy: response.head.headers).updated(
                 with: response.body)
             guard let mismatch = check.mismatch else { return response.body }
-            guard answers < TransferLimits.maxCorruptResponses else {
+            guard answers < TransferBounds.maxCorruptResponses else {
                 throw .corrupted(
                     subject: object.description, expected: mismatch.expected,
                     received: mismatch.received)
@@ -113,7 +113,7 @@ extension ObjectClient {
             case .complete:
                 guard let mismatch = partial.mismatch else { return }
                 corruptResponses += 1
-                guard corruptResponses < TransferLimits.maxCorruptResponses else {
+                guard corruptResponses < TransferBounds.maxCorruptResponses else {
                     throw .corrupted(
                         subject: object.description, expected: mismatch.expected,
                         received: mismatch.received)
@@ -161,17 +161,17 @@ extension ObjectClient {
         var piece: [UInt8] = []
         while true {
             do throws(HTTPClientError) {
-                let limit = TransferLimits.pieceBytes - piece.count
-                let bytes = try await response.read(upTo: min(limit, TransferLimits.readBytes))
+                let limit = TransferBounds.pieceBytes - piece.count
+                let bytes = try await response.read(upTo: min(limit, TransferBounds.readBytes))
                 piece += bytes
-                if !bytes.isEmpty, piece.count < TransferLimits.pieceBytes { continue }
+                if !bytes.isEmpty, piece.count < TransferBounds.pieceBytes { continue }
             } catch {
                 // Keep the bytes received so far. The next edge resumes after them.
                 if !piece.isEmpty { try await partial.append(piece) }
                 return .cut(error)
             }
             guard !piece.isEmpty else { return .complete }
-            let isLast = piece.count < TransferLimits.pieceBytes
+            let isLast = piece.count < TransferBounds.pieceBytes
             try await partial.append(piece)
             if isLast { return .complete }
             piece.removeAll(keepingCapacity: true)

@@ -32,7 +32,7 @@ extension ObjectClient {
         request.headers = ContentType.headers(for: object) + details.headers
         // Without TLS, the body's hash must be signed to prevent tampering. With TLS, a large file
         // is sent unsigned so that it is read only once.
-        if self.edges.isSecure, source.sizeBytes > TransferLimits.readTwiceBytes {
+        if self.edges.isSecure, source.sizeBytes > TransferBounds.readTwiceBytes {
             request.payload = .unsigned
         } else {
             do throws(FileError) { request.payload = .hash(try await source.hash()) } catch {

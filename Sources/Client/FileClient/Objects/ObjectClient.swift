@@ -63,7 +63,7 @@ package struct ObjectClient: Sendable {
     ) async throws(FileClientError) -> ListingPage {
         var query = [
             ("list-type", "2"), ("encoding-type", "url"),
-            ("max-keys", "\(TransferLimits.pageKeys)"), ("prefix", path.key),
+            ("max-keys", "\(TransferBounds.pageKeys)"), ("prefix", path.key),
         ]
         if let delimiter { query.append(("delimiter", delimiter)) }
         if let token { query.append(("continuation-token", token)) }

@@ -62,7 +62,7 @@ package struct VersionClient: Sendable {
     ) async throws(FileClientError) -> VersionListingPage {
         var query = [
             ("versions", ""), ("encoding-type", "url"),
-            ("max-keys", "\(TransferLimits.pageKeys)"), ("prefix", path.key),
+            ("max-keys", "\(TransferBounds.pageKeys)"), ("prefix", path.key),
         ]
         if let cursor {
             query += [("key-marker", cursor.key), ("version-id-marker", cursor.version)]

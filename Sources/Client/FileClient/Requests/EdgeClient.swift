@@ -42,7 +42,7 @@ final class EdgeClient: Sendable {
     private let limits: EdgeAttempts.Limits
     private let onRetry: @Sendable (FailedAttempt) -> Void
     let askForSecret: @Sendable (_ prompt: String) async -> String?
-    let line: Line
+    let network: MeteredNetwork
     let cache: CacheNodeClient
     let fence = WriteFence()
     private let signer: RequestSigner
@@ -75,13 +75,13 @@ final class EdgeClient: Sendable {
         self.environment = environment
         self.loop = loop
         self.security = security
-        self.line = Line(environment, loop: loop, options: options)
+        self.network = MeteredNetwork(environment, loop: loop, options: options)
         self.cache = CacheNodeClient(
-            environment, line: self.line, options: options, security: security)
+            environment, network: self.network, options: options, security: security)
         var settings = HTTPClientSettings()
-        settings.minBytesPerSecond = TransferLimits.minBytesPerSecond
+        settings.minBytesPerSecond = TransferBounds.minBytesPerSecond
         if options.edges.count > 1 {
-            settings.connectTimeout = TransferLimits.failoverConnectTimeout
+            settings.connectTimeout = TransferBounds.failoverConnectTimeout
         }
         let monitor = EdgeMonitor(environment, loop: loop, options: options, security: security)
         self.monitor = monitor
@@ -120,7 +120,7 @@ final class EdgeClient: Sendable {
     /// - Throws: `.responseTooLarge` if the response exceeds `limitBytes`.
     func fetch(
         _ request: EdgeRequest, body: [UInt8] = [],
-        limitBytes: Int = TransferLimits.maxResponseBytes
+        limitBytes: Int = TransferBounds.maxResponseBytes
     ) async throws(FileClientError) -> EdgeResponse {
         var request = request
         if !body.isEmpty, self.signer.signsPayload { request.payload = .hash(SHA256.hash(body)) }
@@ -133,11 +133,11 @@ final class EdgeClient: Sendable {
     /// whole response.
     func fetch(
         _ request: EdgeRequest, bodyBytes: UInt64,
-        limitBytes: Int = TransferLimits.maxResponseBytes, body: () -> RequestBody
+        limitBytes: Int = TransferBounds.maxResponseBytes, body: () -> RequestBody
     ) async throws(FileClientError) -> EdgeResponse {
         let type = request.headers.first { $0.name == "content-type" }?.value
         if request.compressesBody,
-            let bytes = await self.line.compress(body, bodyBytes: bodyBytes, type: type)
+            let bytes = await self.network.compress(body, bodyBytes: bodyBytes, type: type)
         {
             var compressed = request
             compressed.headers += [
@@ -183,7 +183,7 @@ final class EdgeClient: Sendable {
         body: () -> RequestBody = { .none }
     ) async throws(FileClientError) -> StreamedResponse {
         var request = request
-        if request.acceptsCompression, self.line.favorsCompression(.download) {
+        if request.acceptsCompression, self.network.favorsCompression(.download) {
             request.headers.append(("accept-encoding", ContentCoding.zstd.rawValue))
         }
         while true {
@@ -286,15 +286,15 @@ final class EdgeClient: Sendable {
         _ request: OutgoingRequest, with edge: EdgeAddress, body: RequestBody = .none,
         bodyBytes: UInt64 = 0, acceptsCompression: Bool = false
     ) async throws(HTTPClientError) -> StreamedResponse {
-        let response = try await self.line.send(body, bodyBytes: bodyBytes) {
+        let response = try await self.network.send(body, bodyBytes: bodyBytes) {
             (body) async throws(HTTPClientError) in
             try await self.http.send(
                 request, to: edge.endpoint, body: body,
                 // Let the edge refuse a large body before it is sent.
-                expectsContinue: bodyBytes > UInt64(TransferLimits.pieceBytes),
-                deadline: TransferLimits.deadline(from: self.loop.now, bodyBytes: bodyBytes))
+                expectsContinue: bodyBytes > UInt64(TransferBounds.pieceBytes),
+                deadline: TransferBounds.deadline(from: self.loop.now, bodyBytes: bodyBytes))
         }
-        return StreamedResponse(response, on: self.line, acceptsCompression: acceptsCompression)
+        return StreamedResponse(response, on: self.network, acceptsCompression: acceptsCompression)
     }
 
     private func attempt(
@@ -307,7 +307,7 @@ final class EdgeClient: Sendable {
                 acceptsCompression: request.acceptsCompression)
             guard let failure = EdgeFailure(response.head) else { return .answered(response) }
             // Drain the body, so that the connection can be reused.
-            let text = try await response.collect(limit: TransferLimits.maxResponseBytes)
+            let text = try await response.collect(limit: TransferBounds.maxResponseBytes)
             return .failed(failure, EdgeRefusal(status: response.head.status, body: text))
         } catch {
             return .failed(try EdgeFailure(error, at: edge, subject: request.subject), nil)
@@ -322,7 +322,7 @@ final class EdgeClient: Sendable {
         if status.isSuccess || request.acceptedRefusals.contains(status) { return response }
         var body: [UInt8] = []
         do throws(HTTPClientError) {
-            body = try await response.collect(limit: TransferLimits.maxResponseBytes)
+            body = try await response.collect(limit: TransferBounds.maxResponseBytes)
         } catch {
             // The error body was lost, but the status is enough.
         }
@@ -332,7 +332,7 @@ final class EdgeClient: Sendable {
     /// Discards the rest of a response, so that the connection can be reused.
     static func drain(_ response: StreamedResponse) async {
         do throws(HTTPClientError) {
-            _ = try await response.collect(limit: TransferLimits.maxResponseBytes)
+            _ = try await response.collect(limit: TransferBounds.maxResponseBytes)
         } catch {
             response.close()
         }

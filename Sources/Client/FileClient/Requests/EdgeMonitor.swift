@@ -7,8 +7,9 @@ import Synchronization
 
 /// Decides whether a silent edge has failed or is only slow, by probing `/readyz`.
 ///
-/// An edge is abandoned only if it fails the probe while another edge passes it. A congested line
-/// delays all probes alike, and a long operation doesn't delay them, so neither breaks a transfer.
+/// An edge is abandoned only if it fails the probe while another edge passes it. A congested
+/// connection delays all probes alike, and a long operation doesn't delay them, so neither breaks a
+/// transfer.
 final class EdgeMonitor: Sendable {
     /// How long a connection is silent before its edge is probed, and how long a result is used.
     static let probeInterval: Duration = .seconds(1)

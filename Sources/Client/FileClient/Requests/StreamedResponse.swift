@@ -4,25 +4,25 @@ import HTTPTransport
 import IORuntime
 import Primitives
 
-/// A response whose body is read through the `Line`, and decoded if it was compressed on request.
-/// It must be used by a single task.
+/// A response whose body is read through the `MeteredNetwork`, and decoded if it was compressed on
+/// request. It must be used by a single task.
 ///
 /// Reads throw `HTTPClientError` if the body is truncated, malformed or too slow.
 final class StreamedResponse {
     private let response: HTTPClientResponse
-    private let line: Line
+    private let network: MeteredNetwork
     private let decoder: ZstdDecoder?
     /// The running measurement, from the first read to the end of the body.
-    private var transfer: LineEstimator.Transfer?
+    private var transfer: NetworkEstimator.Transfer?
     private var isEnded = false
     private var wireBytes: UInt64 = 0
     private var waited = Duration.zero
 
     /// - Parameter acceptsCompression: Whether the request did. Otherwise a `Content-Encoding` is
     ///   part of a stored object.
-    init(_ response: HTTPClientResponse, on line: Line, acceptsCompression: Bool) {
+    init(_ response: HTTPClientResponse, on network: MeteredNetwork, acceptsCompression: Bool) {
         self.response = response
-        self.line = line
+        self.network = network
         let isCompressed =
             acceptsCompression
             && response.head.headers.text("content-encoding") == ContentCoding.zstd.rawValue
@@ -41,7 +41,7 @@ final class StreamedResponse {
                 let bytes = try decoder.read(upTo: limit)
                 if !bytes.isEmpty { return bytes }
             } catch { break }
-            let input = try await self.receive(upTo: TransferLimits.readBytes)
+            let input = try await self.receive(upTo: TransferBounds.readBytes)
             if input.isEmpty {
                 if decoder.isBetweenFrames { return [] }
                 break
@@ -59,7 +59,7 @@ final class StreamedResponse {
     func collect(limit: Int) async throws(HTTPClientError) -> [UInt8] {
         var collected: [UInt8] = []
         while true {
-            let bytes = try await self.read(upTo: TransferLimits.readBytes)
+            let bytes = try await self.read(upTo: TransferBounds.readBytes)
             if bytes.isEmpty { return collected }
             guard collected.count + bytes.count <= limit else {
                 self.close()
@@ -79,26 +79,26 @@ final class StreamedResponse {
     /// count against the edge's minimum rate.
     private func receive(upTo limit: Int) async throws(HTTPClientError) -> [UInt8] {
         if self.transfer == nil, !self.isEnded {
-            self.transfer = self.line.estimate { $0.began(.download, at: $1) }
+            self.transfer = self.network.estimate { $0.began(.download, at: $1) }
         }
-        let began = self.line.loop.now
+        let began = self.network.loop.now
         let bytes: [UInt8]
         do throws(HTTPClientError) {
             bytes = try await self.response.read(
-                upTo: min(limit, self.line.turnBytes(.download) ?? limit))
+                upTo: min(limit, self.network.turnBytes(.download) ?? limit))
         } catch {
             if let transfer = self.transfer.take() {
-                self.line.estimate { $0.failed(transfer, at: $1) }
+                self.network.estimate { $0.failed(transfer, at: $1) }
             }
             throw error
         }
         // An edge writes each frame at once, so a wait within one is a wait for the network.
-        if self.decoder?.isBetweenFrames != true { self.waited += self.line.loop.now - began }
+        if self.decoder?.isBetweenFrames != true { self.waited += self.network.loop.now - began }
         self.wireBytes += UInt64(bytes.count)
         if bytes.isEmpty {
             self.endMeasurement()
         } else {
-            try await self.line.move(bytes.count, .download)
+            try await self.network.move(bytes.count, .download)
         }
         return bytes
     }
@@ -107,7 +107,7 @@ final class StreamedResponse {
         self.isEnded = true
         guard let transfer = self.transfer.take() else { return }
         let (bytes, waited, isExact) = (self.wireBytes, self.waited, self.decoder != nil)
-        self.line.estimate {
+        self.network.estimate {
             $0.ended(transfer, bytes: bytes, waited: waited, isExact: isExact, at: $1)
         }
     }

@@ -55,8 +55,8 @@ struct BucketStore: RemoteStore {
     }
 
     func signedTarget(of path: RemotePath) async throws(FileClientError) -> String {
-        let terms = LinkTerms(path, expiresInSeconds: Self.signedSeconds)
-        return try await self.client.links.create(terms).target
+        let options = SignedURLOptions(path, expiresInSeconds: Self.signedSeconds)
+        return try await self.client.links.create(options).target
     }
 
     // MARK: - Uploads

@@ -7,7 +7,7 @@ extension DriveStore {
     /// The size up to which a file isn't worth the extra requests of a `BlockDownload`.
     private var maxFetchedBytes: Int {
         self.client.edges.cache.isUsable
-            ? RemoteFolder.maxSmallFileBytes : TransferLimits.pieceBytes
+            ? RemoteFolder.maxSmallFileBytes : TransferBounds.pieceBytes
     }
 
     func downloadInBatches(_ files: [WantedFile], _ transfer: Transfer) async -> [WantedFile] {

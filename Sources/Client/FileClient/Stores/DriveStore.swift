@@ -120,13 +120,15 @@ struct DriveStore: RemoteStore {
     /// - Parameter send: Returns the files that it didn't transfer. An error stops the transfer.
     /// - Returns: Those files and the larger ones.
     func inBatches<Item: Sendable>(
-        _ files: [Item], maxBytes: Int, _ direction: LineEstimator.Direction, _ transfer: Transfer,
+        _ files: [Item], maxBytes: Int, _ direction: NetworkEstimator.Direction,
+        _ transfer: Transfer,
         size: @escaping @Sendable (Item) -> UInt64,
         send: @escaping @Sendable ([Item]) async throws(FileClientError) -> [Item]
     ) async -> [Item] {
         let left = Mutex(files.filter { size($0) > maxBytes })
-        let batches = Pace.batches(of: files.filter { size($0) <= maxBytes }, size: size) {
-            self.client.pace(for: direction)
+        let batches = TransferLimits.batches(of: files.filter { size($0) <= maxBytes }, size: size)
+        {
+            self.client.transferLimits(for: direction)
         }
         await self.client.inParallel(batches, until: transfer.stop) { batch in
             do throws(FileClientError) {
@@ -144,15 +146,18 @@ struct DriveStore: RemoteStore {
     }
 }
 
-extension Pace {
-    /// Divides small files into batches. `pace` is consulted whenever the next one is needed.
+extension TransferLimits {
+    /// Divides small files into batches. `transferLimits` is consulted whenever the next one is
+    /// needed.
     package static func batches<Item>(
-        of files: [Item], size: @escaping (Item) -> UInt64, pace: @escaping () -> Pace
+        of files: [Item], size: @escaping (Item) -> UInt64,
+        transferLimits: @escaping () -> TransferLimits
     ) -> some Sequence<[Item]> {
         sequence(state: files[...]) { rest -> [Item]? in
-            // The last file may exceed the pace, but not the limit of a request.
+            // The last file may exceed the transfer limits, but not the maximum size of a request.
             var freeBytes = min(
-                pace().requestBytes, BatchRequest.maxContentBytes - RemoteFolder.maxSmallFileBytes)
+                transferLimits().requestBytes,
+                BatchRequest.maxContentBytes - RemoteFolder.maxSmallFileBytes)
             var batch: [Item] = []
             while freeBytes > 0, batch.count < BatchRequest.maxChanges, let next = rest.popFirst() {
                 batch.append(next)

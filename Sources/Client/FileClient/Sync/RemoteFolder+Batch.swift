@@ -56,7 +56,7 @@ extension RemoteFolder {
         let (subject, fence) = (self.id(self.number), self.client.edges.fence)
         let token = fence.token
         let files = try await request.send(
-            life: self.life, about: subject, through: self.client.edges)
+            restoreGeneration: self.restoreGeneration, about: subject, through: self.client.edges)
         var results = [Result<RemoteItem?, EdgeRefusal>](
             repeating: .success(nil), count: changes.count)
         for (index, file) in zip(order, files) {

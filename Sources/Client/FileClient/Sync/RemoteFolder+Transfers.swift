@@ -31,7 +31,8 @@ extension RemoteFolder {
         let token = fence.token
         let document: FileDocument
         do throws(FileClientError) {
-            document = try await upload.run(to: members + [.init("life", .text(self.life))])
+            document = try await upload.run(
+                to: members + [.init("restore_generation", .text(self.restoreGeneration))])
         } catch {
             if case .refused(let refusal, _) = error { fence.note(refusal, of: token) }
             throw error
@@ -107,7 +108,8 @@ extension RemoteFolder {
 
     func file(_ number: UInt64, _ version: String) -> DriveVersion {
         DriveVersion(
-            client: self.client, file: self.id(number), version: version, life: self.life,
+            client: self.client, file: self.id(number), version: version,
+            restoreGeneration: self.restoreGeneration,
             subject: self.id(number))
     }
 }

@@ -15,15 +15,15 @@ package struct RemoteFolder: Sendable {
     package let number: UInt64
     /// An opaque token that changes when the drive is restored from a backup, or marked as
     /// restored. A write that sends an outdated one is refused with `drive-restored`.
-    package let life: String
+    package let restoreGeneration: String
     /// The maximum number of items to request per page.
     package var pageItems = 5_000
 
-    package init(client: FileClient, drive: String, number: UInt64, life: String) {
+    package init(client: FileClient, drive: String, number: UInt64, restoreGeneration: String) {
         self.client = client
         self.drive = drive
         self.number = number
-        self.life = life
+        self.restoreGeneration = restoreGeneration
     }
 
     /// Looks up a folder.
@@ -57,7 +57,8 @@ package struct RemoteFolder: Sendable {
             ["changes"], [("folder", file.id)], about: path)
         guard let drive = DrivePath(file.id).drive, let number = RemoteItem.number(in: file.id)
         else { throw .malformedResponse(subject: path) }
-        return RemoteFolder(client: client, drive: drive, number: number, life: feed.life)
+        return RemoteFolder(
+            client: client, drive: drive, number: number, restoreGeneration: feed.restoreGeneration)
     }
 
     /// Replaces a mount's name at the start of a path with its ID.
@@ -136,12 +137,13 @@ package struct RemoteFolder: Sendable {
         return versions.map { ($0.id, $0.hash.flatMap { Hex.decode($0) }) }
     }
 
-    /// Requests a JSON document. The listing and the change feed check the `life` that it adds.
+    /// Requests a JSON document. The listing and the change feed check the restore generation that
+    /// it adds.
     func get<Document: JSONConvertible>(
         _ path: [String], _ query: [(String, String)] = []
     ) async throws(FileClientError) -> Document {
         var request = EdgeRequest(
-            .get, filesAPI: path, query: query + [("life", self.life)],
+            .get, filesAPI: path, query: query + [("restore_generation", self.restoreGeneration)],
             subject: self.id(self.number))
         request.acceptsCompression = true
         request.acceptedRefusals = [.unauthorized]

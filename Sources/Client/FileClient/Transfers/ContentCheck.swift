@@ -109,7 +109,7 @@ extension ContentCheck {
         var position: UInt64 = 0
         while position < sizeBytes {
             let (offset, before) = (position, check)
-            let count = Int(min(UInt64(TransferLimits.pieceBytes), sizeBytes - position))
+            let count = Int(min(UInt64(TransferBounds.pieceBytes), sizeBytes - position))
             do throws(FileError) {
                 let (read, after) = try await environment.blocking(.disk) {
                     () throws(FileError) -> (Int, ContentCheck) in

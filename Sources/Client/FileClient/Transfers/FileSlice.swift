@@ -94,6 +94,6 @@ final class FileSlice {
     }
 
     private func pieceBytes(at position: UInt64) -> Int {
-        Int(min(UInt64(TransferLimits.pieceBytes), self.range.upperBound - position))
+        Int(min(UInt64(TransferBounds.pieceBytes), self.range.upperBound - position))
     }
 }

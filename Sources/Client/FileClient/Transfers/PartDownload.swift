@@ -29,7 +29,7 @@ struct PartDownload: Sendable {
             }
             self.tally.end(isWhole: false, isResumable: false)
             try await partial.remove()
-            guard round < TransferLimits.maxCorruptResponses else {
+            guard round < TransferBounds.maxCorruptResponses else {
                 throw .corrupted(
                     subject: self.object.path.description, expected: mismatch.expected,
                     received: mismatch.received)

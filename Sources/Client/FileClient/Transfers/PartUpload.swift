@@ -159,7 +159,7 @@ final class PartUpload: Sendable {
 }
 
 extension EdgeRefusal {
-    /// Whether the body didn't match its stated hash or length.
+    /// Whether the body didn't match its declared hash or length.
     var isDigestMismatch: Bool {
         ["XAmzContentSHA256Mismatch", "BadDigest", "IncompleteBody"].contains(self.code)
     }

@@ -43,7 +43,7 @@ final class UploadSource {
             let file = try files.open(path, .read)
             let size = try file.sizeBytes()
             guard let status = try files.status(path) else { throw .notFound(path: path) }
-            guard size <= UInt64(TransferLimits.pieceBytes) else {
+            guard size <= UInt64(TransferBounds.pieceBytes) else {
                 return Opened(
                     content: .file(file), status: status, sizeBytes: size, sha256: nil)
             }
@@ -109,7 +109,7 @@ final class UploadSource {
 
     private func next() async throws(FileError) -> ArraySlice<UInt8>? {
         guard case .file(let file) = self.content, self.offset < self.sizeBytes else { return nil }
-        let count = Int(min(UInt64(TransferLimits.pieceBytes), self.sizeBytes - self.offset))
+        let count = Int(min(UInt64(TransferBounds.pieceBytes), self.sizeBytes - self.offset))
         let (offset, before) = (self.offset, self.digest)
         do throws(FileError) {
             let (piece, after) = try await self.environment.blocking(.disk) {

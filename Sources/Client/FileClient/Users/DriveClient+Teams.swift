@@ -61,10 +61,10 @@ extension DriveClient {
 
     /// Permanently deletes a team.
     ///
-    /// - Parameter heir: The new owner of its drives, or `nil` to delete them.
-    package func removeTeam(_ name: String, heir: String?) async throws(FileClientError) {
+    /// - Parameter newOwner: Who receives its drives, or `nil` to delete them.
+    package func removeTeam(_ name: String, newOwner: String?) async throws(FileClientError) {
         _ = try await self.send(
-            .delete, ["teams", name], query: [("heir", heir ?? "nobody")],
+            .delete, ["teams", name], query: [("new_owner", newOwner ?? "nobody")],
             about: "team \(name)")
     }
 }

@@ -16,7 +16,7 @@ struct Placer: LeaderDuty {
     private let lead: LeaderContext
     private var periods: JitteredPeriods
     private var scan: PlacementPlan.Scan?
-    private var pace = RepairPace()
+    private var repairRate = RepairRate()
 
     private var settings: PlacementSettings { self.lead.settings.placement }
 
@@ -53,12 +53,12 @@ struct Placer: LeaderDuty {
     }
 
     private mutating func note(_ plan: PlacementPlan, at time: Timestamp) {
-        self.pace.observe(plan.ledger.bytesMade, at: self.lead.now)
+        self.repairRate.observe(plan.ledger.bytesMade, at: self.lead.now)
         self.lead.reports.noteRepairs(
             RepairProgress(
                 ledger: plan.ledger, isCounting: plan.isCounting,
                 oldest: plan.underReplicatedSince.map { max(.zero, time - $0) },
-                bytesPerSecond: self.pace.bytesPerSecond),
+                bytesPerSecond: self.repairRate.bytesPerSecond),
             of: self.lead.group)
     }
 }
@@ -75,7 +75,7 @@ struct Placer: LeaderDuty {
 }
 
 /// A moving average of the repair rate.
-struct RepairPace {
+struct RepairRate {
     private var last: (bytes: UInt64, at: Instant)?
     private(set) var bytesPerSecond: UInt64 = 0
 

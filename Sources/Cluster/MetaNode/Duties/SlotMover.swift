@@ -104,7 +104,7 @@ struct SlotMover: LeaderDuty {
     private func advance(
         _ move: SlotMove, _ step: AdvanceSlotMove.Step
     ) async throws(MoveError) -> SlotMove {
-        let result = try await self.ask(AdvanceSlotMove(id: move.id, step: step), in: .system)
+        let result = try await self.propose(AdvanceSlotMove(id: move.id, step: step), in: .system)
         if result == .noSuchSlotMove { throw .noSuchMove }
         guard case .slotMoves(let moves) = result, let advanced = moves.first else {
             throw .refused(CommandResult(result))
@@ -217,7 +217,7 @@ struct SlotMover: LeaderDuty {
     }
 
     private func clear(_ move: SlotMove) async throws(MoveError) -> Bool {
-        let result = try await self.ask(
+        let result = try await self.propose(
             ClearImport(slots: move.slots, epoch: move.adoption), in: move.to)
         guard case .rowsErased(let isDone) = result else { throw .refused(CommandResult(result)) }
         return isDone
@@ -230,7 +230,7 @@ struct SlotMover: LeaderDuty {
         let command = ImportRows(
             slots: move.slots, epoch: move.adoption, batch: batch,
             isAfterRelease: isAfterRelease, rows: rows)
-        let result = try await self.ask(command, in: move.to, timeout: timeout)
+        let result = try await self.propose(command, in: move.to, timeout: timeout)
         guard result == .rowsImported(batches: batch + 1) else {
             throw .refused(CommandResult(result))
         }
@@ -244,7 +244,7 @@ struct SlotMover: LeaderDuty {
             clock = try await self.lead.read { (view) throws(StoreError) in try view.clock() }
         } catch { throw .unanswered }
         guard clock != nil else { throw .over }
-        let result = try await self.ask(
+        let result = try await self.propose(
             AdoptSlots(slots: move.slots, epoch: move.adoption, versionFloor: floor, clock: clock),
             in: move.to, timeout: self.settings.gapTimeout)
         guard result == .slotsAdopted(move.adoption) else { throw .refused(CommandResult(result)) }
@@ -253,13 +253,13 @@ struct SlotMover: LeaderDuty {
     // MARK: The old group
 
     private func retain(_ move: SlotMove) async throws(MoveError) {
-        let result = try await self.decide(
+        let result = try await self.proposeLocally(
             RetainSlots(slots: move.slots, epoch: move.attempt))
         guard result == .slotsRetained(move.attempt) else { throw .refused(CommandResult(result)) }
     }
 
     private func release(_ move: SlotMove) async throws(MoveError) -> UInt64 {
-        let result = try await self.decide(
+        let result = try await self.proposeLocally(
             ReleaseSlots(slots: move.slots, epoch: move.adoption))
         guard case .slotsReleased(_, let floor) = result else {
             throw .refused(CommandResult(result))
@@ -269,7 +269,7 @@ struct SlotMover: LeaderDuty {
 
     private func dropRows(_ move: SlotMove) async throws(MoveError) {
         while true {
-            let result = try await self.decide(
+            let result = try await self.proposeLocally(
                 DropRows(slots: move.slots, epoch: move.adoption))
             guard case .rowsErased(let isDone) = result else {
                 throw .refused(CommandResult(result))
@@ -282,7 +282,7 @@ struct SlotMover: LeaderDuty {
     // MARK: Commands
 
     /// Proposes a command that only the group's own leader may propose.
-    private func decide<C: Command>(
+    private func proposeLocally<C: Command>(
         _ command: C
     ) async throws(MoveError) -> C.Outcome {
         guard await self.lead.isLeading else { throw .over }
@@ -294,7 +294,7 @@ struct SlotMover: LeaderDuty {
         }
     }
 
-    private func ask<C: Command>(
+    private func propose<C: Command>(
         _ command: C, in group: GroupID, timeout: Duration? = nil
     ) async throws(MoveError) -> C.Outcome {
         guard await self.lead.isLeading else { throw .over }

@@ -138,7 +138,7 @@ extension MetaNode {
 
     /// Proposes one of the leader's own commands. Returns `nil` if it was postponed or refused, or
     /// its outcome is unknown.
-    nonisolated func decide<C: Command>(
+    nonisolated func propose<C: Command>(
         _ command: C, in group: GroupID
     ) async -> C.Outcome? {
         guard await !self.mustPostponeOwnCommands(in: group) else { return nil }
@@ -149,7 +149,7 @@ extension MetaNode {
     // MARK: Queries
 
     /// Queries the local replica. Returns `nil` if it cannot answer or finds nothing.
-    nonisolated func ask<Q: Query>(
+    nonisolated func query<Q: Query>(
         _ query: Q, of group: GroupID, _ freshness: Freshness
     ) async -> Q.Answer? {
         do { return try await self.read(query, of: group, freshness) } catch { return nil }

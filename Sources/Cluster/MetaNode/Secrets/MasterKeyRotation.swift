@@ -52,7 +52,7 @@ struct MasterKeyRotation: Sendable {
             if group == .system {
                 await self.chooseNewestKey(own)
             } else if let choice = system.rotation(for: own) {
-                _ = await self.meta.decide(choice, in: group)
+                _ = await self.meta.propose(choice, in: group)
             }
             await self.rewrapSecrets(of: group)
         }
@@ -87,7 +87,7 @@ struct MasterKeyRotation: Sendable {
                     "missing_on": lacking.map { "\($0)" }.joined(separator: ","),
                 ])
         }
-        if case .wrappingKeySet = await self.meta.decide(
+        if case .wrappingKeySet = await self.meta.propose(
             keys.rotation(to: newest), in: .system)
         {
             self.logger.info("new master key activated", ["key": "\(newest)"])
@@ -133,7 +133,7 @@ struct MasterKeyRotation: Sendable {
             for first in stride(from: 0, to: rewrapped.count, by: CatalogLimits.secretsPerCommand) {
                 let part = rewrapped[first...].prefix(CatalogLimits.secretsPerCommand)
                 guard
-                    case .secretsRewrapped(let count) = await self.meta.decide(
+                    case .secretsRewrapped(let count) = await self.meta.propose(
                         RewrapSecrets(Array(part)), in: group)
                 else { return }
                 self.meta.counters.secretsRewrapped.add(UInt64(count))
@@ -162,11 +162,11 @@ struct MasterKeyRotation: Sendable {
     /// Retires the former keys that wrap no secret any more.
     private func retireKeys() async {
         guard await !self.local.known(of: .system).former.isEmpty,
-            let system = await self.meta.ask(MasterKeysQuery(), of: .system, .linearizable),
+            let system = await self.meta.query(MasterKeysQuery(), of: .system, .linearizable),
             !system.former.isEmpty
         else { return }
         // Read the table before counting, since a concurrent slot move could hide a secret.
-        guard let table = await self.meta.ask(GroupTableQuery(), of: .system, .linearizable),
+        guard let table = await self.meta.query(GroupTableQuery(), of: .system, .linearizable),
             table.moves.isEmpty
         else { return }
         var needed = Set(system.secrets.map(\.key))
@@ -178,7 +178,7 @@ struct MasterKeyRotation: Sendable {
             needed.formUnion(keys.secrets.map(\.key))
         }
         for key in system.former where !needed.contains(key) {
-            if case .masterKeyRetired = await self.meta.decide(
+            if case .masterKeyRetired = await self.meta.propose(
                 RetireMasterKey(key: key, tableVersion: table.version), in: .system)
             {
                 self.logger.info("master key retired", ["key": "\(key)"])
@@ -189,7 +189,7 @@ struct MasterKeyRotation: Sendable {
     /// Returns the key state from a group's leader, or `nil` if no leader answers.
     private func masterKeysAnywhere(of group: GroupID) async -> MasterKeys? {
         if await self.meta.leads(group) {
-            return await self.meta.ask(MasterKeysQuery(), of: group, .linearizable)
+            return await self.meta.query(MasterKeysQuery(), of: group, .linearizable)
         }
         let call = QueryRequest(
             group: group, freshness: .linearizable, query: AnyQuery(MasterKeysQuery()))

@@ -9,7 +9,7 @@ import Wire
 ///
 /// The state is checkpointed into `outgoing/` while no entry is applied. The snapshot is offered
 /// after each heartbeat response from a follower that needs it, and the follower fetches it at its
-/// own pace (`SnapshotInstaller`). The leader keeps the snapshot and the log after it until its
+/// own speed (`SnapshotInstaller`). The leader keeps the snapshot and the log after it until its
 /// lease expires.
 final class SnapshotSender: Sendable {
     let registry: SnapshotRegistry

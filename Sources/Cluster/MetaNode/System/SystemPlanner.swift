@@ -78,14 +78,14 @@ final class SystemPlanner {
 
     /// Updates the voters with a compare-and-set, since the table was read locally.
     private func planVoters(listeningSince since: Instant, _ meta: MetaNode) async {
-        guard let nodes = await meta.ask(NodesQuery(), of: .system, .local),
-            let table = await meta.ask(GroupTableQuery(), of: .system, .local)
+        guard let nodes = await meta.query(NodesQuery(), of: .system, .local),
+            let table = await meta.query(GroupTableQuery(), of: .system, .local)
         else { return }
         let silent = self.silent(
             among: nodes.map(\.id), for: self.settings.voterTimeout, listeningSince: since)
         guard let next = VoterPlan.next(after: table, for: nodes, silent: silent) else { return }
         let set = SetGroupTable(expected: table.version, table: next)
-        if case .groupTableSet(let version) = await meta.decide(set, in: .system) {
+        if case .groupTableSet(let version) = await meta.propose(set, in: .system) {
             self.logger.info(
                 "voter assignment changed",
                 [
@@ -136,7 +136,7 @@ final class SystemPlanner {
 
     private func set(_ next: Layout, after layout: Layout, _ meta: MetaNode) async {
         let set = SetLayout(expected: layout.version, layout: next)
-        guard case .layoutSet(let version) = await meta.decide(set, in: .system) else { return }
+        guard case .layoutSet(let version) = await meta.propose(set, in: .system) else { return }
         self.repair.layoutsSet.add()
         self.logger.info(
             "layout changed",

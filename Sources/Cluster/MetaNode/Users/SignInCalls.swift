@@ -34,51 +34,51 @@ final class SignInCalls: Sendable {
         guard let password = account?.password, ConstantTime.equal(proof, password.sha256) else {
             return .wrongPassword
         }
-        var terms = SessionTerms()
-        terms.scope = request.scope
-        terms.purpose = request.purpose
-        terms.origin = RequestOrigin(address: address, label: request.label)
+        var options = SessionOptions()
+        options.scope = request.scope
+        options.purpose = request.purpose
+        options.origin = RequestOrigin(address: address, label: request.label)
         let factor: TwoFactor?
         do {
             factor = try await meta.read(TwoFactorQuery(of: user), of: request.group)
             if let factor, let code = request.code {
-                terms.proof = try meta.secrets.proof(
+                options.proof = try meta.secrets.proof(
                     code, of: user, by: factor, at: meta.environment.wallClock)
             }
         } catch {
             forgive()
             throw CallFailure("cannot read the user's two-factor settings: \(error)")
         }
-        if factor != nil, terms.proof == nil {
+        if factor != nil, options.proof == nil {
             // A client that does not know yet that it needs a code is not guessing.
             if request.code == nil { forgive() }
             return .codeNeeded
         }
         // Only the command can tell whether a code was used before, so keep counting until then.
-        if terms.proof == nil { forgive() }
-        if terms.proof == nil, request.requiresTwoFactor, account?.isDisabled == false {
+        if options.proof == nil { forgive() }
+        if options.proof == nil, request.requiresTwoFactor, account?.isDisabled == false {
             return .twoFactorRequired
         }
-        return try await self.createSession(request, password.sha256, terms, on: meta, forgive)
+        return try await self.createSession(request, password.sha256, options, on: meta, forgive)
     }
 
     private func createSession(
-        _ request: SignInRequest, _ passwordHash: [UInt8], _ terms: SessionTerms,
+        _ request: SignInRequest, _ passwordHash: [UInt8], _ options: SessionOptions,
         on meta: MetaNode, _ forgive: () -> Void
     ) async throws -> SignInResponse {
         var session = CreateUserSession(
             user: request.user, token: request.token, label: request.label,
             lifetimeSeconds: request.lifetimeSeconds, password: passwordHash)
-        session.terms = terms
+        session.options = options
         let proposal = ProposeRequest(
             group: request.group, commands: [CatalogCommand(session).encoded])
         let result = try await meta.commit(proposal).results.first ?? .refused(.malformed)
         let outcome = result.read(as: CreateUserSession.Outcome.self)
         if outcome == .signInRefused {
-            return terms.proof == nil ? .wrongPassword : .codeNeeded
+            return options.proof == nil ? .wrongPassword : .codeNeeded
         }
         // No other result says anything against the credentials.
-        if terms.proof != nil { forgive() }
+        if options.proof != nil { forgive() }
         if outcome == .signedIn {
             self.attempts.withLock { $0.succeeded(for: request.user, at: request.address) }
             return .signedIn

@@ -69,15 +69,15 @@ extension AuditDetails {
     /// - Parameter before: The previous state, or `nil` for a new link.
     init(of link: DriveLink, after before: DriveLink?) {
         self = [.label: link.label.isEmpty ? nil : link.label]
-        if link.terms.role != before?.terms.role { self[.role] = "\(link.terms.role)" }
+        if link.options.role != before?.options.role { self[.role] = "\(link.options.role)" }
         if link.expires != before?.expires {
             self[.expires] = Self.text(link.expires?.milliseconds)
         }
         if link.password != before?.password {
             self[.password] = link.password == nil ? "none" : "set"
         }
-        if link.terms.maxDownloads != before?.terms.maxDownloads {
-            self[.maxDownloads] = Self.text(link.terms.maxDownloads)
+        if link.options.maxDownloads != before?.options.maxDownloads {
+            self[.maxDownloads] = Self.text(link.options.maxDownloads)
         }
     }
 }

@@ -80,7 +80,7 @@ import Wire
         let children = Set(self.children.map(\.number))
         let covering = Array(
             locks.filter { !children.contains($0.item) }.suffix(CatalogLimits.locksPerItem))
-        let inherited = covering.filter(\.terms.isDeep)
+        let inherited = covering.filter(\.options.isDeep)
         let own = Dictionary(grouping: locks, by: \.item)
         return { children.contains($0.number) ? inherited + (own[$0.number] ?? []) : covering }
     }

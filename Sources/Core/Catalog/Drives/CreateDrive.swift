@@ -47,7 +47,7 @@ import Wire
     @Label("_") package let drive: BucketName
     @Label("from") package let owner: UserName
     /// The new owner, or `nil` to delete the drive.
-    @Label("to") package let heir: UserName?
+    @Label("to") package let newOwner: UserName?
 
     package enum Outcome: UInt8, CommandOutcome {
         case driveTransferred = 89
@@ -63,9 +63,9 @@ import Wire
         guard let bucket = try entry.anyBucket(self.drive), bucket.isDrive else {
             return .noSuchDrive
         }
-        if bucket.owner == self.heir?.owner { return .driveTransferred }
+        if bucket.owner == self.newOwner?.owner { return .driveTransferred }
         guard bucket.owner == self.owner.owner else { return .noSuchDrive }
-        try entry.handOver(self.drive, from: self.owner, to: self.heir)
+        try entry.handOver(self.drive, from: self.owner, to: self.newOwner)
         return .driveTransferred
     }
 }

@@ -10,7 +10,7 @@ import Wire
 /// A version is charged only for what the next newer one doesn't share with it.
 struct HistoryAllowance {
     /// A version that was current for less than this is short-lived.
-    static let shortLife: Duration = .seconds(86_400)
+    static let shortLifetime: Duration = .seconds(86_400)
     /// How long trash and long-lived versions are protected from eviction.
     static let minRetention: Duration = .seconds(7 * 86_400)
     /// The maximum number of rows that one log entry reads and writes for evictions in one drive.
@@ -178,6 +178,6 @@ struct HistoryAllowance {
 extension StoredFile {
     /// Returns whether this content has been current for less than a day at `time`.
     func isShortLived(at time: Timestamp) -> Bool {
-        .zero..<HistoryAllowance.shortLife ~= time - self.head.modified
+        .zero..<HistoryAllowance.shortLifetime ~= time - self.head.modified
     }
 }

@@ -23,16 +23,16 @@ import Wire
         if self.withManifest, let file {
             object = try FoundObject(file.head, in: self.drive, withManifest: true, view)
         }
-        return FoundItem(place: target.located, object: object)
+        return FoundItem(located: target.located, object: object)
     }
 }
 
 /// The result of an `ItemQuery`.
 @Wire package struct FoundItem: WireMessage, Equatable {
-    package let place: LocatedItem
+    package let located: LocatedItem
     /// The file's content, if `withManifest` was set.
     package let object: FoundObject?
 
-    package var item: Item { self.place.item }
-    package var role: DriveRole { self.place.role }
+    package var item: Item { self.located.item }
+    package var role: DriveRole { self.located.role }
 }

@@ -82,9 +82,11 @@ import Wire
             stored, at: found, self.missingFolders, by: self.subject,
             mayBeAtomicSave: mayBeAtomicSave)
         try self.writeReceipt(for: outcome, in: entry)
-        guard self.conditions != nil, case .itemChanged(var place) = outcome else { return outcome }
-        place.isReplacement = found.item != nil
-        return .itemChanged(place)
+        guard self.conditions != nil, case .itemChanged(var located) = outcome else {
+            return outcome
+        }
+        located.isReplacement = found.item != nil
+        return .itemChanged(located)
     }
 
     private func mayComplete(

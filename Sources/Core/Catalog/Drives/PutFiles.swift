@@ -59,12 +59,12 @@ import Wire
         package let time: Timestamp
 
         /// Takes these from a file whose last change created its current version.
-        package init(_ place: LocatedItem) {
-            let item = place.item
+        package init(_ located: LocatedItem) {
+            let item = located.item
             self.number = item.number
             self.name = item.name
             self.change = item.change
-            self.folder = place.top == item.number ? .none : item.folder
+            self.folder = located.top == item.number ? .none : item.folder
             self.time = item.updated
         }
     }

@@ -7,7 +7,7 @@ import Wire
     package let token: LockToken
     package let item: ItemNumber
     package let holder: UserName
-    package let terms: Terms
+    package let options: Options
     var refreshed: Timestamp
     /// The log time at which the lock ends unless it is refreshed.
     package internal(set) var expires: Timestamp
@@ -17,7 +17,7 @@ import Wire
     var lifespan: Lifespan { Lifespan(start: self.refreshed, end: self.expires) }
 
     /// What a client chooses about a new lock.
-    @Wire package struct Terms: WireMessage, Equatable {
+    @Wire package struct Options: WireMessage, Equatable {
         /// Whether the lock also covers the item's descendants.
         package private(set) var isDeep = false
         package private(set) var isShared = false

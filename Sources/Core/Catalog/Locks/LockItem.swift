@@ -15,7 +15,7 @@ import Wire
 
     /// Which lock the subject wants.
     @Wire package enum Request: WireMessage, Equatable {
-        @Tag(1) case new(LockToken, Lock.Terms)
+        @Tag(1) case new(LockToken, Lock.Options)
         /// A lock that covers the item, and whose token the subject presents.
         @Tag(0) case refresh
     }
@@ -33,29 +33,31 @@ import Wire
         let found = try tree.view.require(self.path, for: self.subject, as: .editor).path
         let locks = tree.locks.view
         switch self.request {
-        case .new(let token, let terms):
+        case .new(let token, let options):
             let others =
-                try terms.isDeep ? locks.coveringOrBelow(found.items) : locks.covering(found.items)
-            guard others.allSatisfy({ $0.terms.isShared && terms.isShared }) else {
+                try options.isDeep
+                ? locks.coveringOrBelow(found.items) : locks.covering(found.items)
+            guard others.allSatisfy({ $0.options.isShared && options.isShared }) else {
                 throw DriveRefusal.locked
             }
-            return try self.grant(token, terms, on: found.items, in: tree)
+            return try self.grant(token, options, on: found.items, in: tree)
         case .refresh:
             guard let lock = try locks.covering(found.items).first(where: self.subject.holds) else {
                 throw DriveRefusal.noSuchLock
             }
-            return try self.grant(lock.token, lock.terms, on: found.items(through: lock), in: tree)
+            return try self.grant(
+                lock.token, lock.options, on: found.items(through: lock), in: tree)
         }
     }
 
     private func grant(
-        _ token: LockToken, _ terms: Lock.Terms, on items: [Item], in tree: DriveTree
+        _ token: LockToken, _ options: Lock.Options, on items: [Item], in tree: DriveTree
     ) throws -> Outcome {
         guard let item = items.last, let basis = try tree.locks.basis(of: self.subject, on: items)
         else { throw DriveRefusal.forbidden }
         let lifetime = Duration.seconds(Int64(min(self.seconds, CatalogLimits.lockSeconds)))
         let lock = Lock(
-            token: token, item: item.number, holder: self.subject.user, terms: terms,
+            token: token, item: item.number, holder: self.subject.user, options: options,
             refreshed: tree.entry.now, expires: tree.entry.now + lifetime, basis: basis)
         try tree.locks.update(Tables.locks[self.drive, ItemLocks.path(items)]) { locks in
             locks.filter { $0.token != token } + [lock]

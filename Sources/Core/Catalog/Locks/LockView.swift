@@ -39,7 +39,9 @@ struct LockView {
         var locks: [Lock] = []
         for index in items.indices {
             let row = try self.view.get(Tables.locks[self.name, ItemLocks.path(items[...index])])
-            locks += try self.unexpired(row).filter { $0.terms.isDeep || index == items.count - 1 }
+            locks += try self.unexpired(row).filter {
+                $0.options.isDeep || index == items.count - 1
+            }
         }
         return locks
     }

@@ -16,7 +16,7 @@ import Wire
         let target = try drive.require(self.path, for: self.subject)
         let locks = try LockView(view, self.drive, drive.row(), at: self.now)
         return FoundLocks(
-            place: target.located,
+            located: target.located,
             covering: try locks.covering(target.path.items),
             below: try locks.rows(below: target.path.items).flatMap(\.locks)
                 .filter { $0.item != target.item.number },
@@ -27,7 +27,7 @@ import Wire
 
 /// The result of a `LocksQuery`.
 @Wire package struct FoundLocks: WireMessage, Equatable {
-    package let place: LocatedItem
+    package let located: LocatedItem
     /// The locks on the item, and the deep locks on its ancestors, which the subject may not see.
     @Limit(CatalogLimits.locksPerDrive) package let covering: [Lock]
     /// The locks on the item's descendants.

@@ -65,7 +65,8 @@ import Wire
     /// Distinguishes the bucket from earlier ones with the same name, which had different keys.
     package let version: VersionID
     package private(set) var owner: OwnerID
-    /// When the bucket was created. A restore resets it for drives, which gives them a new life.
+    /// When the bucket was created. A restore resets it for drives, which gives them a new restore
+    /// generation.
     package internal(set) var created: Timestamp
     /// The bucket's key, wrapped by the master key. It is empty if it was omitted from an answer.
     @Limit(CatalogLimits.wrappedBytes) package private(set) var wrappedKey: [UInt8]

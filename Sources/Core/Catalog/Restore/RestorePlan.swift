@@ -19,7 +19,7 @@ package struct RestorePlan: Sendable {
     /// - Parameters:
     ///   - survey: A survey of all the backup's groups.
     ///   - backupTime: When the backup began.
-    ///   - started: When the restore began. It becomes the life of every drive.
+    ///   - started: When the restore began. It becomes the restore generation of every drive.
     package init(_ survey: RestoreSurvey, backupTime: Timestamp, started: Timestamp) {
         self.survey = survey
         self.started = started

@@ -28,10 +28,12 @@ extension SearchIndex {
     ///
     /// - Parameter tops: The items that the user may read with everything below them.
     func matches(of query: SearchQuery, below tops: [ItemNumber]) -> Matches {
-        let (terms, limit) = (query.terms, query.limit)
-        let matcher = NameMatcher(terms.text)
-        let types = terms.types.reduce(terms.types.isEmpty ? ~0 : 0) { $0 | 1 << $1.rawValue }
-        let (from, until) = (terms.from?.milliseconds ?? .min, terms.until?.milliseconds ?? .max)
+        let (options, limit) = (query.options, query.limit)
+        let matcher = NameMatcher(options.text)
+        let types = options.types.reduce(options.types.isEmpty ? ~0 : 0) { $0 | 1 << $1.rawValue }
+        let (from, until) = (
+            options.from?.milliseconds ?? .min, options.until?.milliseconds ?? .max
+        )
         let after = query.after?.key
         let includesAfter = query.after.map { $0.drive < query.drive } ?? false
         var isTop = [Bool](repeating: false, count: self.entries.count)
@@ -45,7 +47,7 @@ extension SearchIndex {
             // first.
             for position in self.entries.indices.dropFirst().reversed() {
                 let entry = self.entries[position]
-                let date = entry.date(in: terms.order)
+                let date = entry.date(in: options.order)
                 guard types >> entry.type.rawValue & 1 != 0, from <= date, date < until else {
                     continue
                 }
@@ -57,7 +59,7 @@ extension SearchIndex {
                 else { continue }
                 matches.total += 1
                 let key = SearchPosition.Key(
-                    rank: terms.order == .relevance ? rank : 0, milliseconds: date,
+                    rank: options.order == .relevance ? rank : 0, milliseconds: date,
                     number: entry.number)
                 if let after, includesAfter ? key < after : key <= after { continue }
                 matches.add(key, limit: limit)
@@ -80,7 +82,7 @@ extension SearchIndex {
 }
 
 extension SearchIndex.Entry {
-    fileprivate func date(in order: SearchTerms.Order) -> Int64 {
+    fileprivate func date(in order: SearchOptions.Order) -> Int64 {
         switch order {
         case .relevance, .modified: self.modified
         case .updated: self.updated

@@ -6,7 +6,7 @@ import Wire
 @Wire package struct SearchQuery: Query {
     package static let rules = QueryRules(tag: 75, mayAnswerFromMemory: false)
 
-    @Label("_") package let terms: SearchTerms
+    @Label("_") package let options: SearchOptions
     /// The items to search below, at most `CatalogLimits.mountsPerUser`. Those that the subject
     /// can't read are ignored.
     @Label("below") @Limit(CatalogLimits.mountsPerUser) package let tops: [ItemNumber]
@@ -42,7 +42,7 @@ import Wire
         var index = cache.take(self.drive)
         var page = SearchPage()
         page.status = try index.update(
-            from: drive, withDatesTaken: self.terms.order == .taken, within: cache.limits)
+            from: drive, withDatesTaken: self.options.order == .taken, within: cache.limits)
         defer { cache.put(index, of: self.drive) }
         guard page.status == .ready else { return .found(page) }
 
@@ -59,9 +59,9 @@ import Wire
             guard let folders = paths[item.folder],
                 let access = (folders + [item]).compactMap({ readable[$0.number] }).last
             else { continue }
-            let place = LocatedItem(item, in: folders, for: access)
+            let located = LocatedItem(item, in: folders, for: access)
             budget.step(
-                adding: SearchResult(place: place, position: position), to: &page.results.items)
+                adding: SearchResult(located: located, position: position), to: &page.results.items)
         }
         if !matches.hasMore { page.results.next = nil }
         return .found(page)
@@ -86,7 +86,7 @@ import Wire
 }
 
 @Wire package struct SearchResult: WireMessage, Equatable {
-    package let place: LocatedItem
+    package let located: LocatedItem
     package let position: SearchPosition
 }
 

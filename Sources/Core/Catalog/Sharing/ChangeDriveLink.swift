@@ -91,13 +91,13 @@ extension DriveLink {
     fileprivate mutating func change(_ changes: LinkChanges, now: Timestamp) {
         if let label = changes.label { self.label = label }
         if let title = changes.title { self.title = title }
-        if let role = changes.role { self.terms.role = role }
+        if let role = changes.role { self.options.role = role }
         if let lifetime = changes.lifetimeSeconds {
             self.expires = lifetime.value.map { now + .seconds(Int64($0)) }
         }
         if let password = changes.password { self.password = password.value }
-        if let limit = changes.maxDownloads { self.terms.maxDownloads = limit.value }
+        if let limit = changes.maxDownloads { self.options.maxDownloads = limit.value }
         // Downloads are only tracked while there is a limit.
-        if self.terms.maxDownloads == nil { self.downloads = [] }
+        if self.options.maxDownloads == nil { self.downloads = [] }
     }
 }

@@ -41,7 +41,7 @@ import Wire
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = Tables.links[self.tokenSlot, self.token.sha256]
         guard var link = try entry.view.get(key) else { return .noSuchLink }
-        guard let limit = link.terms.maxDownloads else { return .downloadCounted }
+        guard let limit = link.options.maxDownloads else { return .downloadCounted }
         let known = link.downloads.lastIndex {
             $0.ticket == self.ticket && $0.counted + CatalogLimits.downloadLifetime > entry.now
         }

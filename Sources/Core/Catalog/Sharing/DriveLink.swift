@@ -20,7 +20,7 @@ import Wire
     package internal(set) var expires: Timestamp?
     /// The link's password, or `nil` if it has none.
     package internal(set) var password: PasswordRecord?
-    package var terms = DriveLinkTerms()
+    package var options = ShareLinkOptions()
     /// The counted downloads, oldest first. Empty unless there is a download limit.
     @Limit(CatalogLimits.downloadsPerLink)
     package internal(set) var downloads: [CountedDownload] = []
@@ -32,7 +32,7 @@ import Wire
     /// The subject under which requests through the link are authorized.
     package var subject: Subject {
         var subject = Subject(self.creator)
-        subject.scope = AccessScope(self.terms.role, on: self.item)
+        subject.scope = AccessScope(self.options.role, on: self.item)
         return subject
     }
 
@@ -41,7 +41,7 @@ import Wire
 }
 
 /// The permissions of a shared link.
-@Wire package struct DriveLinkTerms: WireMessage, Equatable {
+@Wire package struct ShareLinkOptions: WireMessage, Equatable {
     package var role: DriveRole = .viewer
     /// The download limit, at most `CatalogLimits.downloadsPerLink`, or `nil` for unlimited.
     package var maxDownloads: UInt32?
@@ -53,7 +53,7 @@ extension DriveLink {
         for link in links {
             try entry.set(Tables.links[link.item.drive.slot, link.token.sha256], to: nil)
         }
-        let requests = links.filter { $0.terms.role == .uploader }
+        let requests = links.filter { $0.options.role == .uploader }
         guard let drive = requests.first?.item.drive else { return }
         // A scan for each link could exceed the command's row budget.
         let uploads = try entry.view.fileUploads(in: drive) { upload in
@@ -82,7 +82,7 @@ extension DriveLink {
     /// The link's lifetime, or `nil` if it never expires.
     package private(set) var lifetimeSeconds: UInt32?
     package private(set) var password: PasswordRecord?
-    package var terms = DriveLinkTerms()
+    package var options = ShareLinkOptions()
     /// See `DriveLink.encryptedSecret`.
     @Limit(DriveLink.maxSecretBytes) package var encryptedSecret: [UInt8] = []
     /// See `DriveLink.title`.
@@ -91,7 +91,7 @@ extension DriveLink {
     package func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
         let target = try tree.view.require(self.path, for: self.subject, as: .manager)
-        guard target.item.isFolder || self.terms.role != .uploader else {
+        guard target.item.isFolder || self.options.role != .uploader else {
             throw DriveRefusal.wrongKind
         }
         let place = DriveItem(target.item.number, in: self.drive)
@@ -104,7 +104,7 @@ extension DriveLink {
             created: entry.now,
             expires: self.lifetimeSeconds.map { entry.now + .seconds(Int64($0)) },
             password: self.password)
-        link.terms = self.terms
+        link.options = self.options
         link.encryptedSecret = self.encryptedSecret
         link.title = self.title
         try entry.set(Tables.links[self.drive.slot, self.token.sha256], to: link)

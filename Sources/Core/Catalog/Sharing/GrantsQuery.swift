@@ -48,14 +48,14 @@ import Wire
         guard let item = try drive.item(number), let folders = try drive.folders(above: item)
         else { return nil }
         return ItemGrant(
-            place: LocatedItem(item, in: folders, for: access), recipient: recipient,
+            located: LocatedItem(item, in: folders, for: access), recipient: recipient,
             grant: try row.value())
     }
 }
 
 /// A grant, with its item and recipient.
 @Wire package struct ItemGrant: WireMessage, Equatable {
-    package let place: LocatedItem
+    package let located: LocatedItem
     package let recipient: UserName
     package let grant: Grant
 }

@@ -13,7 +13,7 @@ import Wire
     package let lifetimeSeconds: UInt32
     /// The `PasswordRecord.sha256` that the leader verified. The password may have changed since.
     @Limit(32) package let password: [UInt8]
-    package var terms = SessionTerms()
+    package var options = SessionOptions()
 
     package enum Outcome: UInt8, CommandOutcome {
         case signedIn = 53
@@ -30,12 +30,12 @@ import Wire
         else { return .signInRefused }
         let sessions = try entry.view.users.sessions(of: self.user)
         let existing = sessions.first { $0.token == self.token }
-        let isReauthentication = self.terms.purpose == .reauthentication
+        let isReauthentication = self.options.purpose == .reauthentication
         if existing != nil, !isReauthentication { return .signedIn }
         // Reauthentication must not revive a revoked session.
         if existing == nil, isReauthentication { return .signInRefused }
         if let factor = try entry.view.users.twoFactor(of: self.user) {
-            guard let used = factor.after(self.terms.proof, at: entry.now) else {
+            guard let used = factor.after(self.options.proof, at: entry.now) else {
                 return .signInRefused
             }
             try entry.set(used, of: self.user)
@@ -44,8 +44,8 @@ import Wire
         var session = UserSession(
             token: self.token, user: self.user, epoch: user.sessionEpoch, label: self.label,
             created: entry.now, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
-        session.scope = self.terms.scope
-        session.isPending = self.terms.purpose == .pendingSession
+        session.scope = self.options.scope
+        session.isPending = self.options.purpose == .pendingSession
         if let existing { session = existing }
         session.authenticated = entry.now
         try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)
@@ -55,7 +55,7 @@ import Wire
             try entry.set(Tables.users[self.user], to: user)
         }
         var subject = Subject(self.user)
-        subject.origin = self.terms.origin
+        subject.origin = self.options.origin
         try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)
         return .signedIn
     }
@@ -75,7 +75,7 @@ import Wire
 }
 
 /// The options of a sign-in.
-@Wire package struct SessionTerms: WireMessage, Equatable {
+@Wire package struct SessionOptions: WireMessage, Equatable {
     package var scope: AccessScope?
     /// The verified code, which is required if the user has two-factor authentication.
     package var proof: TwoFactorProof?

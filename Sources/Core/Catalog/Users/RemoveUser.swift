@@ -10,7 +10,7 @@ import Wire
 
     @Label("_") package let name: UserName
     /// The drive's new owner, or `nil` to delete the drive.
-    package let heir: UserName?
+    package let newOwner: UserName?
 
     package enum Outcome: UInt8, CommandOutcome {
         case userRemoved = 64
@@ -30,33 +30,34 @@ import Wire
             user.replacePassword(with: nil)
             try entry.set(user)
         }
-        try entry.handOver(self.name.drive, from: self.name, to: self.heir)
+        try entry.handOver(self.name.drive, from: self.name, to: self.newOwner)
         return .userRemoved
     }
 }
 
 extension OpenEntry {
-    /// Transfers a drive to `heir`, or deletes it with all its contents if `heir` is `nil`.
+    /// Transfers a drive to `newOwner`, or deletes it with all its contents if `newOwner` is `nil`.
     func handOver(
-        _ drive: BucketName, from former: UserName, to heir: UserName?
+        _ drive: BucketName, from former: UserName, to newOwner: UserName?
     ) throws(StoreError) {
         try self.quotas.set(BucketCharges(), of: drive)
         try self.tree(of: drive)?.locks.release(below: []) {
-            heir == nil || $0.basis == Lock.Basis(principal: former, grantedOn: .none)
+            newOwner == nil || $0.basis == Lock.Basis(principal: former, grantedOn: .none)
         }
-        guard let heir else {
+        guard let newOwner else {
             if let tree = try self.tree(of: drive), let root = try tree.view.item(.root) {
                 try tree.purge(root)
             }
             return
         }
-        guard let bucket = try self.anyBucket(drive), bucket.owner != heir.owner else { return }
-        self.setBucket(drive, bucket.with(owner: heir.owner))
+        guard let bucket = try self.anyBucket(drive), bucket.owner != newOwner.owner else { return }
+        self.setBucket(drive, bucket.with(owner: newOwner.owner))
         self.delete(Tables.bucketsByOwner[bucket.owner, drive])
-        self.put(Tables.bucketsByOwner[heir.owner, drive])
+        self.put(Tables.bucketsByOwner[newOwner.owner, drive])
         self.invalidate(.bucket(drive))
         let notice = ShareNotice(
-            item: DriveItem(.root, in: drive), recipient: heir, role: .manager, name: drive.text,
+            item: DriveItem(.root, in: drive), recipient: newOwner, role: .manager,
+            name: drive.text,
             isFolder: true, sharedBy: former, change: self.version)
         self.put(notice.key, notice)
     }

@@ -128,7 +128,7 @@ extension DriveAccess {
         let checks = await Self.concurrently(chunked.map { files[$0] }) {
             (file) async throws -> FileBatch.Outcome? in
             var upload = Upload(to: file.path, in: drive, by: subject)
-            upload.stated.sizeBytes = UInt64(file.bytes.count)
+            upload.declared.sizeBytes = UInt64(file.bytes.count)
             upload.precondition = file.precondition
             upload.createsParents = true
             do {
@@ -193,13 +193,15 @@ extension DriveAccess {
         var details = file.details
         details.contentHash = contentHash
         do {
-            let place = try await self.find(file.path, in: drive, for: subject, deadline: deadline)
-                .place
-            details.author = place.item.author
+            let located = try await self.find(
+                file.path, in: drive, for: subject, deadline: deadline
+            )
+            .located
+            details.author = located.item.author
             let isSame =
-                place.isPresent && place.item.file?.details == details
-                && file.path.names.last ?? place.item.name == place.item.name
-            return isSame ? .success(.unchanged(place)) : .failure(DriveRefusal.changed)
+                located.isPresent && located.item.file?.details == details
+                && file.path.names.last ?? located.item.name == located.item.name
+            return isSame ? .success(.unchanged(located)) : .failure(DriveRefusal.changed)
         } catch {
             return .failure(error as? DriveRefusal == .noSuchItem ? DriveRefusal.changed : error)
         }

@@ -82,10 +82,10 @@ package struct FileUploads: Sendable {
     ///   completed with different content for this chunk.
     package func store(
         _ chunk: PartNumber, of upload: FileUpload, _ name: UploadName, _ source: any BodySource,
-        stated: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
+        declared: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
     ) async throws -> (etag: ObjectETag, file: LocatedItem?)? {
         let sender = LiveSubject(subject, self.drives)
-        guard let size = upload.plan.size(of: chunk), size == stated.sizeBytes ?? size else {
+        guard let size = upload.plan.size(of: chunk), size == declared.sizeBytes ?? size else {
             throw AccessError.bodyIncomplete
         }
         guard upload.finished == nil else {
@@ -93,13 +93,14 @@ package struct FileUploads: Sendable {
             return try await self.repeated(chunk, sha256, upload, name, by: subject, loop, deadline)
         }
         self.requirePermission(for: name, of: subject)
-        var stated = stated
-        stated.sizeBytes = size
+        var declared = declared
+        declared.sizeBytes = size
         let stored: StoredPart
         var received: [UInt8]?
         do {
             stored = try await self.drives.objects.putPart(
-                chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, stated: stated,
+                chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source,
+                declared: declared,
                 on: loop, deadline: deadline
             ) { received = $0 }
         } catch {
@@ -185,9 +186,9 @@ package struct FileUploads: Sendable {
             // Hashing a large file takes its own time.
             let deadline = max(deadline, self.drives.objects.callDeadline)
             do {
-                let place = try await self.drives.commit(
+                let item = try await self.drives.commit(
                     complete, in: name.bucket, deadline: deadline)
-                return place.maskingName(as: path?.names.last ?? upload.name)
+                return item.maskingName(as: path?.names.last ?? upload.name)
             } catch {
                 guard error as? DriveRefusal == .changed else { throw error }
                 // If no chunk was replaced, then the target file has changed.
@@ -231,7 +232,7 @@ package struct FileUploads: Sendable {
     /// - Parameter label: The label of the upload's plan.
     package func store(
         _ part: PartNumber, of name: UploadName, label: String, _ source: any BodySource,
-        stated: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
+        declared: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
     ) async throws -> ObjectETag {
         let upload = try await self.upload(name, label: label, of: subject, deadline: deadline)
         self.requirePermission(for: name, label: label, of: subject)
@@ -239,7 +240,7 @@ package struct FileUploads: Sendable {
             to: ItemPath(from: upload.item), in: name.bucket, by: subject)
         let free = try await self.drives.quotaBytes(for: target, deadline: deadline)
         return try await self.drives.objects.putPart(
-            part, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, stated: stated,
+            part, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, declared: declared,
             freeBytes: free, on: loop, deadline: deadline
         ).etag
     }
@@ -254,7 +255,7 @@ package struct FileUploads: Sendable {
         let (table, drive) = (try parts.table(), parts.name.bucket)
         // Hashing may read gigabytes. The parts count against the quota already.
         var unsized = target
-        unsized.stated.sizeBytes = nil
+        unsized.declared.sizeBytes = nil
         try await self.drives.preflight(for: unsized, deadline: self.drives.objects.callDeadline)
         let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
         var details = target.details

@@ -31,7 +31,7 @@ package struct UploadBase {
         } catch is DriveRefusal {
             return nil
         }
-        guard found.place.isPresent, let object = found.object else { return nil }
+        guard found.located.isPresent, let object = found.object else { return nil }
         self.reader = try await drives.objects.read(
             object, in: name.bucket, on: loop, deadline: deadline)
         self.base = base

@@ -11,7 +11,7 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
     case badEmail
     /// The change would leave no administrator.
     case lastAdministrator(UserName)
-    case heirIsSame(UserName)
+    case newOwnerIsSame(UserName)
     case noSuchTeam(UserName)
     case driveNameTaken(BucketName)
     case noSuchDrive(BucketName)
@@ -36,7 +36,7 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
         case .badEmail: "Enter an email address such as ada@example.org"
         case .lastAdministrator(let name):
             "\(name) is the only administrator. Make another user an administrator first"
-        case .heirIsSame(let name):
+        case .newOwnerIsSame(let name):
             "Can't transfer the drives of \(name) to \(name). Choose another user or team"
         case .noSuchTeam(let name): "There is no team \(name)"
         case .noSuchDrive(let name): "There is no drive \(name)"

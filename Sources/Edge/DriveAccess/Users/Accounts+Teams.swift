@@ -129,13 +129,13 @@ extension Accounts {
 
     /// Permanently removes a team.
     ///
-    /// - Parameter heir: The new owner of its drives, or `nil` to delete them with their contents.
-    /// - Throws: `.noSuchTeam` if the team or the heir doesn't exist.
-    package func removeTeam(_ name: UserName, heir: UserName?) async throws {
-        if let heir {
-            guard heir != name else { throw AccountError.heirIsSame(name) }
-            if !(try await self.exists(heir)) {
-                _ = try await self.team(heir)
+    /// - Parameter newOwner: Who receives its drives, or `nil` to delete them with their contents.
+    /// - Throws: `.noSuchTeam` if the team or the new owner doesn't exist.
+    package func removeTeam(_ name: UserName, newOwner: UserName?) async throws {
+        if let newOwner {
+            guard newOwner != name else { throw AccountError.newOwnerIsSame(name) }
+            if !(try await self.exists(newOwner)) {
+                _ = try await self.team(newOwner)
             }
         }
         let team = try await self.team(name)
@@ -143,11 +143,11 @@ extension Accounts {
             try await self.setRole(nil, of: member.user, in: name)
         }
         let drives = try await self.drives(of: name)
-        if let heir {
-            try await self.audit(.driveTransferred, name: heir.text, in: drives)
+        if let newOwner {
+            try await self.audit(.driveTransferred, name: newOwner.text, in: drives)
         }
         for drive in drives {
-            let handOver = TransferDrive(drive, from: name, to: heir)
+            let handOver = TransferDrive(drive, from: name, to: newOwner)
             _ = try await self.submit(handOver)
         }
         guard

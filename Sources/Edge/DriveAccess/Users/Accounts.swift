@@ -217,14 +217,14 @@ package struct Accounts: Sendable {
 
     /// Permanently removes a user.
     ///
-    /// - Parameter heir: The new owner of their drives, or `nil` to delete them with their
+    /// - Parameter newOwner: Who receives their drives, or `nil` to delete them with their
     ///   contents.
-    /// - Throws: `.noSuchUser` if the user or the heir doesn't exist, or `.lastAdministrator`.
-    package func remove(_ name: UserName, heir: UserName?) async throws {
-        if let heir {
-            guard heir != name else { throw AccountError.heirIsSame(name) }
-            guard try await self.isKnown(heir) else {
-                throw AccountError.noSuchUser(heir)
+    /// - Throws: `.noSuchUser` if the user or the new owner doesn't exist, or `.lastAdministrator`.
+    package func remove(_ name: UserName, newOwner: UserName?) async throws {
+        if let newOwner {
+            guard newOwner != name else { throw AccountError.newOwnerIsSame(name) }
+            guard try await self.isKnown(newOwner) else {
+                throw AccountError.noSuchUser(newOwner)
             }
         }
         try await self.requireUser(name)
@@ -234,14 +234,14 @@ package struct Accounts: Sendable {
             try await self.setRole(nil, of: name, in: membership.team)
         }
         let drives = try await self.drives(of: name)
-        if let heir {
-            try await self.audit(.driveTransferred, name: heir.text, in: drives)
+        if let newOwner {
+            try await self.audit(.driveTransferred, name: newOwner.text, in: drives)
         }
         for drive in drives where drive != name.drive {
-            let handOver = TransferDrive(drive, from: name, to: heir)
+            let handOver = TransferDrive(drive, from: name, to: newOwner)
             _ = try await self.submit(handOver)
         }
-        let remove = RemoveUser(name, heir: heir)
+        let remove = RemoveUser(name, newOwner: newOwner)
         guard try await self.submit(remove) == .userRemoved else {
             throw AccountError.noSuchUser(name)
         }

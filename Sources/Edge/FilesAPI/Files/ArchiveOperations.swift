@@ -10,9 +10,9 @@ enum ArchiveOperations {
     static func get(_ request: FilesRequest) async throws {
         let file = try FileReference(path: request.captures, field: "path")
         let subject = try request.subject
-        let place = try await request.findPresent(file)
-        guard place.item.isFolder else {
-            let id = FileDocument.id(place.item.number, in: file.drive)
+        let located = try await request.findPresent(file)
+        guard located.item.isFolder else {
+            let id = FileDocument.id(located.item.number, in: file.drive)
             throw Refusal(
                 .conflict, code: "wrong-kind",
                 "This is a file. GET /v1/content/\(id) returns its content")
@@ -24,10 +24,10 @@ enum ArchiveOperations {
         }
         if format == "zip" {
             try await FolderResponse.serveZip(
-                of: place, in: drive, for: subject, request.drives, to: request.exchange)
+                of: located, in: drive, for: subject, request.drives, to: request.exchange)
         } else {
             try await FolderResponse.serveTar(
-                of: place, in: drive, for: subject, request.drives, to: request.exchange)
+                of: located, in: drive, for: subject, request.drives, to: request.exchange)
         }
     }
 }

@@ -52,7 +52,7 @@ struct BatchOperations: Sendable {
         guard let values = try document.list("changes", limit: Self.maxChanges) else {
             throw Refusal.invalid("changes", "changes is missing")
         }
-        let life = try document.text("life")
+        let restoreGeneration = try document.text("restore_generation")
         var changes: [Result<BatchChange, any Error>] = []
         var sizes: [Int] = []
         var checkedDrive: BucketName?
@@ -65,7 +65,7 @@ struct BatchOperations: Sendable {
             do {
                 let change = try BatchChange(member)
                 if change.drive != checkedDrive {
-                    try await request.checkLife(life, of: change.drive)
+                    try await request.checkRestoreGeneration(restoreGeneration, of: change.drive)
                 }
                 checkedDrive = change.drive
                 changes.append(.success(change))
@@ -117,26 +117,26 @@ struct BatchOperations: Sendable {
 
     private func perform(run changes: [BatchChange]) async -> [Outcome] {
         if changes[0].verb == .put { return await self.put(changes, in: changes[0].drive) }
-        let places: [Result<LocatedItem, any Error>]
+        let items: [Result<LocatedItem, any Error>]
         if changes[0].verb == .restore {
-            places = await self.restore(changes.map { DriveItem($0.path.start, in: $0.drive) })
+            items = await self.restore(changes.map { DriveItem($0.path.start, in: $0.drive) })
         } else {
-            places = await DriveAccess.concurrently(changes) { change in
+            items = await DriveAccess.concurrently(changes) { change in
                 try await self.perform(change)
             }
         }
-        return zip(changes, places).map { change, place in
-            place.map { Self.describe($0, in: change.drive) }
+        return zip(changes, items).map { change, item in
+            item.map { Self.describe($0, in: change.drive) }
         }
     }
 
     /// Describes a result. For a deleted item it has only the time, since the client knows the
     /// rest.
     private static func describe(
-        _ place: LocatedItem, in drive: BucketName
+        _ located: LocatedItem, in drive: BucketName
     ) -> BatchDocument.Change {
-        switch place.item.state {
-        case .present: .init(file: .make(place, in: drive))
+        switch located.item.state {
+        case .present: .init(file: .make(located, in: drive))
         case .deleted(let time, _): .init(deletedAt: ISOTime.text(time))
         case .purged: .init()
         }
@@ -156,7 +156,7 @@ struct BatchOperations: Sendable {
                 switch outcome {
                 case .stored(let stored, let file):
                     .init(file: .make(stored, file, in: drive, by: self.subject.user))
-                case .unchanged(let place): Self.describe(place, in: drive)
+                case .unchanged(let item): Self.describe(item, in: drive)
                 }
             }
         }
@@ -166,11 +166,11 @@ struct BatchOperations: Sendable {
         let user = UserDrives(of: self.subject, self.drives, deadline: self.deadline)
         var results = await user.find(items)
         var indices: [Int] = []
-        var found: [(place: LocatedItem, drive: BucketName)] = []
+        var found: [(located: LocatedItem, drive: BucketName)] = []
         for (index, result) in results.enumerated() {
-            guard case .success(let place) = result else { continue }
+            guard case .success(let item) = result else { continue }
             indices.append(index)
-            found.append((place, items[index].drive))
+            found.append((item, items[index].drive))
         }
         let restored = await self.drives.restore(found, by: self.subject)
         for (index, result) in zip(indices, restored) { results[index] = result }

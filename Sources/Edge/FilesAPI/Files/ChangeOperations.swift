@@ -25,8 +25,10 @@ enum ChangeOperations {
         }
         let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 1_000)
         let wait = try request.number("wait", in: 0...Self.maxWaitSeconds, default: 0)
-        let (life, ancestors) = (request.parameter("life"), try request.flag("ancestors"))
-        try await request.checkLife(life, of: folder.drive)
+        let (restoreGeneration, ancestors) = (
+            request.parameter("restore_generation"), try request.flag("ancestors")
+        )
+        try await request.checkRestoreGeneration(restoreGeneration, of: folder.drive)
         let text = request.parameter("since")
         if let text {
             guard var cursor = ChangeCursor(text: text) else {
@@ -51,7 +53,7 @@ enum ChangeOperations {
                 return await self.respond(
                     changes, in: folder.drive, cursor, isReset: !changes.isComplete, request)
             }
-            if life != nil { throw DriveLife.refusal }
+            if restoreGeneration != nil { throw RestoreGeneration.refusal }
         }
         // No change is this new, so the result has only the folder.
         let latest = ItemChangesQuery(
@@ -121,7 +123,7 @@ enum ChangeOperations {
         let page = ChangesDocument(
             reset: isReset, changes: entries, cursor: cursor.text, hasMore: !cursor.places.isEmpty,
             role: "\(folder.role)", folder: .make(folder, in: drive),
-            life: DriveLife.token(created: changes.driveCreated),
+            restoreGeneration: RestoreGeneration.token(created: changes.driveCreated),
             time: ISOTime.text(request.drives.environment.wallClock))
         await request.respond(.ok, page)
     }

@@ -20,7 +20,7 @@ enum ContentOperations {
     ) async throws {
         let subject = try request.subject
         let found = try await request.find(file, version: version, withBytes: true)
-        guard found.place.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
+        guard found.located.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
         guard !found.item.isFolder else {
             let id = FileDocument.id(found.item.number, in: file.drive)
             throw Refusal(
@@ -47,7 +47,7 @@ enum ContentOperations {
             throw Refusal.invalid("Content-Range", "Send the whole file, or use /v1/uploads")
         }
         let options = try PutOptions(head)
-        upload.stated = options.stated
+        upload.declared = options.declared
         // curl sends this type by default, whatever the body is.
         if options.attributes.contentType != "application/x-www-form-urlencoded" {
             upload.attributes.contentType = options.attributes.contentType

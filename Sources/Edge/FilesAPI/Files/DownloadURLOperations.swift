@@ -39,10 +39,12 @@ enum DownloadURLOperations {
     /// `POST /v1/download-urls`.
     static func create(_ request: FilesRequest) async throws {
         let document = try await request.document(limitBytes: Self.documentLimitBytes)
-        try document.allow(only: ["files", "life", "expires_in", "network", "bind_session"])
-        let terms = try self.terms(in: document, at: request.drives.environment.wallClock)
+        try document.allow(only: [
+            "files", "restore_generation", "expires_in", "network", "bind_session",
+        ])
+        let options = try self.options(in: document, at: request.drives.environment.wallClock)
         let (wanted, drive) = try self.files(in: document)
-        try await request.checkLife(try document.text("life"), of: drive)
+        try await request.checkRestoreGeneration(try document.text("restore_generation"), of: drive)
         let (drives, subject, deadline) = (request.drives, try request.subject, request.deadline)
         let results = await DriveAccess.concurrently(wanted, limit: Self.maxConcurrentLookups) {
             wanted in
@@ -50,9 +52,9 @@ enum DownloadURLOperations {
         }
         var targets: [DriveURLs.Target] = []
         for case .success(let found) in results { targets.append(DriveURLs.Target(found.path)) }
-        var signed = try await request.sign(targets, terms)[...]
+        var signed = try await request.sign(targets, options)[...]
         let (nearest, origin) = (self.nearestOrigin(request), request.exchange.origin)
-        let expiry = ISOTime.textInSeconds(Timestamp(milliseconds: terms.expirySeconds * 1_000))
+        let expiry = ISOTime.textInSeconds(Timestamp(milliseconds: options.expirySeconds * 1_000))
         let files = results.map { result -> EntryResult<DownloadURLsDocument.Signed> in
             switch result {
             case .success(let found):
@@ -78,7 +80,9 @@ enum DownloadURLOperations {
             ?? request.exchange.origin
     }
 
-    private static func terms(in document: JSONBody, at now: Timestamp) throws -> DriveURLs.Terms {
+    private static func options(in document: JSONBody, at now: Timestamp) throws
+        -> DriveURLs.Options
+    {
         var expiry = (now.seconds / Self.windowSeconds + 2) * Self.windowSeconds
         if let seconds = try document.number("expires_in") {
             guard Self.lifetimeSeconds.contains(seconds) else {
@@ -86,15 +90,15 @@ enum DownloadURLOperations {
             }
             expiry = now.seconds + Int64(seconds)
         }
-        var terms = DriveURLs.Terms(.read, expirySeconds: expiry)
+        var options = DriveURLs.Options(.read, expirySeconds: expiry)
         if let text = try document.text("network") {
             guard let network = IPNetwork(text) else {
                 throw Refusal.invalid("network", "network must be an IP address or a CIDR range")
             }
-            terms.network = network
+            options.network = network
         }
-        terms.isBoundToSession = try document.choice("bind_session") ?? true
-        return terms
+        options.isBoundToSession = try document.choice("bind_session") ?? true
+        return options
     }
 
     private static func files(in document: JSONBody) throws -> ([Wanted], BucketName) {
@@ -129,7 +133,7 @@ enum DownloadURLOperations {
         let found = try await drives.find(
             wanted.file.path, version: wanted.version, in: drive, for: subject,
             withBytes: wanted.version != nil, deadline: deadline)
-        guard found.place.isPresent else { throw DriveRefusal.noSuchItem }
+        guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
         guard let latest = found.item.file else { throw DriveRefusal.wrongKind }
         let head = found.object?.head ?? latest.head
         let details = head.version == latest.head.version ? latest.details : FileDetails()

@@ -10,13 +10,13 @@ enum FavoriteOperations {
     /// Lists the favorites that the user can open and that aren't in the trash.
     static func list(_ request: FilesRequest) async throws {
         let favorites = try self.favorites(of: request)
-        let places = try await favorites.places()
+        let items = try await favorites.locatedItems()
         var files: [FileDocument] = []
         var unavailable: Set<BucketName> = []
-        for (item, result) in places {
+        for (item, result) in items {
             switch result {
-            case .success(let place):
-                if place.isPresent { files.append(FileDocument.make(place, in: item.drive)) }
+            case .success(let located):
+                if located.isPresent { files.append(FileDocument.make(located, in: item.drive)) }
             case .failure(is DriveRefusal): continue
             case .failure: unavailable.insert(item.drive)
             }

@@ -22,7 +22,7 @@ enum FetchOperations {
         let document = try await request.document(
             limitBytes: Self.documentLimitBytes, bufferBytes: Self.bufferBytes)
         let (files, drive) = try self.files(in: document)
-        try await request.checkLife(try document.text("life"), of: drive)
+        try await request.checkRestoreGeneration(try document.text("restore_generation"), of: drive)
         let fetch = FileFetch(
             files, in: drive, for: try request.subject, request.drives, on: request.exchange.loop)
         var large: ArraySlice<UInt8>?

@@ -8,11 +8,12 @@ import Primitives
 extension FileDocument {
     static func id(_ number: ItemNumber, in drive: BucketName) -> String { "\(drive):\(number)" }
 
-    static func make(_ place: LocatedItem, in drive: BucketName) -> Self {
+    static func make(_ located: LocatedItem, in drive: BucketName) -> Self {
         self.make(
-            place.item, in: drive,
-            folderPath: self.path(of: place.folders, from: place.top, in: drive),
-            owner: place.owner, role: place.role, top: place.top, isPresent: place.isPresent)
+            located.item, in: drive,
+            folderPath: self.path(of: located.folders, from: located.top, in: drive),
+            owner: located.owner, role: located.role, top: located.top, isPresent: located.isPresent
+        )
     }
 
     /// Returns the members that a request's `fields` parameter names, or `nil` for all.
@@ -82,9 +83,9 @@ extension FileDocument {
     }
 
     /// Returns a folder's path, as the prefix for its children.
-    static func path(ofFolder place: LocatedItem, in drive: BucketName) -> String {
-        let path = self.path(of: place.folders, from: place.top, in: drive)
-        return place.item.number == place.top ? path : "\(path)/\(place.item.name)"
+    static func path(ofFolder located: LocatedItem, in drive: BucketName) -> String {
+        let path = self.path(of: located.folders, from: located.top, in: drive)
+        return located.item.number == located.top ? path : "\(path)/\(located.item.name)"
     }
 
     /// Describes an item.

@@ -35,17 +35,17 @@ enum FileOperations {
     }
 
     private static func respond(with file: FileReference, _ request: FilesRequest) async throws {
-        await self.respond(.ok, try await request.find(file).place, in: file.drive, request)
+        await self.respond(.ok, try await request.find(file).located, in: file.drive, request)
     }
 
     static func respond(
-        _ status: Status, _ place: LocatedItem, in drive: BucketName, _ request: FilesRequest,
+        _ status: Status, _ located: LocatedItem, in drive: BucketName, _ request: FilesRequest,
         children: JSONValue? = nil
     ) async {
-        var document = FileDocument.make(place, in: drive)
+        var document = FileDocument.make(located, in: drive)
         if let children { document.add(.children, children) }
         await request.respond(status, document) { headers in
-            if let tag = ETag(place.item.etag) { headers.add(etag: tag) }
+            if let tag = ETag(located.item.etag) { headers.add(etag: tag) }
         }
     }
 
@@ -148,9 +148,9 @@ enum FileOperations {
             throw Refusal(of: DriveRefusal.changed)
         }
         if JobOperations.isWanted(request), !(try document.flag("replace")) {
-            let place = try await request.findPresent(source)
+            let located = try await request.findPresent(source)
             return try await JobOperations.start(
-                place, in: source.drive, to: target, isMove: true, document, request)
+                located, in: source.drive, to: target, isMove: true, document, request)
         }
         let wanted = try self.copy(source, to: target, document, replacing: .none, request)
         let moved: LocatedItem
@@ -173,9 +173,9 @@ enum FileOperations {
         let document = try await request.document()
         let target = try FileReference(target: document)
         if JobOperations.isWanted(request), !(try document.flag("replace")) {
-            let place = try await request.findPresent(source)
+            let item = try await request.findPresent(source)
             return try await JobOperations.start(
-                place, in: source.drive, to: target, isMove: false, document, request)
+                item, in: source.drive, to: target, isMove: false, document, request)
         }
         let wanted = try self.copy(
             source, to: target, document, replacing: try request.precondition(), request)

@@ -12,12 +12,12 @@ enum LockOperations {
     static func list(_ request: FilesRequest) async throws {
         let file = try request.file
         let found = try await request.drive(file.drive).locks(of: file.path)
-        let place = found.place
-        let visible = [place.top, place.item.number] + place.folders.map(\.number)
+        let located = found.located
+        let visible = [located.top, located.item.number] + located.folders.map(\.number)
         // A lock above a shared folder appears to be on that folder.
         let locks =
             found.covering.map {
-                self.describe($0, on: visible.contains($0.item) ? $0.item : place.top, file.drive)
+                self.describe($0, on: visible.contains($0.item) ? $0.item : located.top, file.drive)
             } + found.below.map { self.describe($0, on: $0.item, file.drive) }
         await request.respond(.ok, DocumentList(locks))
     }

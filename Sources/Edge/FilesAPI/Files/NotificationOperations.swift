@@ -226,7 +226,7 @@ private final class ChangeView {
                 changes.append(
                     Change(
                         place: place, change: found.item.change,
-                        name: found.place.isPresent ? found.item.name : nil))
+                        name: found.located.isPresent ? found.item.name : nil))
             } catch is DriveRefusal {
                 // The item was deleted, or access was revoked.
             }

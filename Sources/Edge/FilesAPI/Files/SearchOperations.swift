@@ -10,8 +10,8 @@ import Wire
 /// Finds files and folders by name, type and date. Recent files and photos are searches too.
 enum SearchOperations {
     static func search(_ request: FilesRequest) async throws {
-        let terms = try self.terms(of: request)
-        var search = DriveSearch(terms, for: try request.subject, request.drives)
+        let options = try self.options(of: request)
+        var search = DriveSearch(options, for: try request.subject, request.drives)
         search.after = try self.position(of: request)
         search.limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
         let page: DriveSearch.Page
@@ -23,7 +23,8 @@ enum SearchOperations {
             page = await search.page(deadline: request.deadline)
         }
         let document = SearchDocument(
-            files: page.results.map { self.describe($0, in: terms.order) }, total: Int(page.total),
+            files: page.results.map { self.describe($0, in: options.order) },
+            total: Int(page.total),
             nextCursor: page.next.map { Base64.encodeForURL($0.encoded) },
             unavailable: page.unavailable.sorted().map(\.text),
             indexing: page.indexing.sorted().map(\.text))
@@ -31,17 +32,17 @@ enum SearchOperations {
     }
 
     private static func describe(
-        _ result: SearchResult, in order: SearchTerms.Order
+        _ result: SearchResult, in order: SearchOptions.Order
     ) -> FileDocument {
-        var file = FileDocument.make(result.place, in: result.position.drive)
+        var file = FileDocument.make(result.located, in: result.position.drive)
         if order == .taken { file.add(.takenAt, .text(ISOTime.text(result.position.date))) }
         return file
     }
 
-    private static func terms(of request: FilesRequest) throws -> SearchTerms {
-        var terms = SearchTerms(request.parameter("q") ?? "")
-        guard terms.text.utf8.count <= SearchTerms.maxTextBytes else {
-            throw Refusal.invalid("q", "q must be at most \(SearchTerms.maxTextBytes) bytes long")
+    private static func options(of request: FilesRequest) throws -> SearchOptions {
+        var options = SearchOptions(request.parameter("q") ?? "")
+        guard options.text.utf8.count <= SearchOptions.maxTextBytes else {
+            throw Refusal.invalid("q", "q must be at most \(SearchOptions.maxTextBytes) bytes long")
         }
         var types: Set<ItemType> = []
         for name in request.parameter("type")?.splitBytes(separator: ",") ?? [] {
@@ -54,15 +55,15 @@ enum SearchOperations {
             }
             types.formUnion(named)
         }
-        terms.types = ItemType.allCases.filter(types.contains)
-        terms.from = try self.time("after", of: request)
-        terms.until = try self.time("before", of: request)
+        options.types = ItemType.allCases.filter(types.contains)
+        options.from = try self.time("after", of: request)
+        options.until = try self.time("before", of: request)
         let name = request.parameter("order") ?? "relevance"
-        guard let order = SearchTerms.Order.allCases.first(where: { name == "\($0)" }) else {
+        guard let order = SearchOptions.Order.allCases.first(where: { name == "\($0)" }) else {
             throw Refusal.invalid("order", "order must be relevance, modified, updated or taken")
         }
-        terms.order = order
-        return terms
+        options.order = order
+        return options
     }
 
     private static func time(_ name: String, of request: FilesRequest) throws -> Timestamp? {

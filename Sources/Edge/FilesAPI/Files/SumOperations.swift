@@ -21,7 +21,7 @@ enum SumOperations {
         let length = try self.blocks("length", in: 1...FileBlocks.maxReadBlocks, request)
         let pieceBytes = try self.pieceBytes(request)
         let found = try await request.find(file, version: version, withBytes: true)
-        guard found.place.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
+        guard found.located.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
         guard let object = found.object else { throw Refusal(of: DriveRefusal.wrongKind) }
         let loop = request.exchange.loop
         // Sums tell enough about the content to confirm a guess of it.

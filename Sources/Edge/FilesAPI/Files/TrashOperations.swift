@@ -28,9 +28,9 @@ enum TrashOperations {
             .ok, TrashDocument(files: files, nextCursor: page.next.map(TrashCursor.text)))
     }
 
-    private static func describe(_ place: LocatedItem, in drive: BucketName) -> FileDocument {
-        var file = FileDocument.make(place, in: drive)
-        if case .deleted(let time, let user) = place.item.state {
+    private static func describe(_ located: LocatedItem, in drive: BucketName) -> FileDocument {
+        var file = FileDocument.make(located, in: drive)
+        if case .deleted(let time, let user) = located.item.state {
             file.add(.deletedAt, .text(ISOTime.text(time)))
             file.add(.deletedBy, .text(user.text))
         }
@@ -42,7 +42,7 @@ enum TrashOperations {
     static func restore(_ request: FilesRequest) async throws {
         let file = try request.file
         let found = try await request.find(file)
-        guard !found.place.isPresent else {
+        guard !found.located.isPresent else {
             throw Refusal(.conflict, code: "not-deleted", "The file is not in the trash")
         }
         var name = found.item.name
@@ -55,7 +55,7 @@ enum TrashOperations {
             name = other
         }
         let restored = try await request.perform(as: .editor, on: file) {
-            try await request.drive(file.drive).restore(found.place, as: name)
+            try await request.drive(file.drive).restore(found.located, as: name)
         }
         await FileOperations.respond(.ok, restored, in: file.drive, request)
     }

@@ -18,7 +18,8 @@ enum TreeOperations {
             start: try TreeCursor.positions(of: request),
             limit: try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000))
         let wantsDigest = try request.flag("digest")
-        try await request.checkLife(request.parameter("life"), of: folder.drive)
+        try await request.checkRestoreGeneration(
+            request.parameter("restore_generation"), of: folder.drive)
         let page = try await request.query(query)
         let fields = FileDocument.fields(of: request)
         // A page of 10,000 items would stall the loop.

@@ -21,7 +21,7 @@ enum UploadOperations {
         let wanted = try UploadRequest(
             try await request.document(limitBytes: Self.documentLimitBytes), request)
         let (target, subject) = (wanted.target, try request.subject)
-        try await request.checkLife(wanted.life, of: target.drive)
+        try await request.checkRestoreGeneration(wanted.restoreGeneration, of: target.drive)
         let (uploads, loop) = (FileUploads(request.drives), request.exchange.loop)
         var upload = try await request.perform(as: .editor, on: target) {
             try await uploads.open(
@@ -126,7 +126,7 @@ enum UploadOperations {
                 $0.item == file.path.start && $0.isNewItem && $0.finished == nil
             })
         else { return nil }
-        let folder = try await request.drive(file.drive).find(ItemPath(from: upload.folder)).place
+        let folder = try await request.drive(file.drive).find(ItemPath(from: upload.folder)).located
         return FileDocument.make(upload, in: folder, of: file.drive)
     }
 
@@ -157,26 +157,26 @@ enum UploadOperations {
         let head = request.exchange.head
         let isPatch = head.headers.text("content-type") == Patch.mediaType
         // The headers of a patch describe the patch, not the chunk.
-        var stated = isPatch ? DeclaredBody() : try PutOptions(head).stated
+        var declared = isPatch ? DeclaredBody() : try PutOptions(head).declared
         if let hash = request.parameter("sha256") {
             guard let bytes = Hex.decode(hash), bytes.count == 32 else {
                 throw Refusal.invalid("sha256", "sha256 must be a SHA-256 in hexadecimal")
             }
-            stated.sha256 = bytes
+            declared.sha256 = bytes
         }
-        if let signed = request.signedURL?.policy.bodySHA256 { stated.sha256 = signed }
-        if let sent = stated.sizeBytes, sent != size {
+        if let signed = request.signedURL?.policy.bodySHA256 { declared.sha256 = signed }
+        if let sent = declared.sizeBytes, sent != size {
             throw Refusal.invalid(
                 "chunk", "Chunk \(number) must be \(size) bytes long, but is \(sent)")
         }
-        let body = ExchangeBody(request.exchange, limitBytes: stated.sizeBytes ?? .max)
+        let body = ExchangeBody(request.exchange, limitBytes: declared.sizeBytes ?? .max)
         var patched: PatchedBody?
         if isPatch {
             let base = try await self.base(of: upload, name, request)
             patched = PatchedBody(body, of: request.exchange, base: base, outputBytes: size)
         }
         let stored = try await FileUploads(request.drives).store(
-            number, of: upload, name, patched ?? body, stated: stated, by: subject,
+            number, of: upload, name, patched ?? body, declared: declared, by: subject,
             on: request.exchange.loop, deadline: request.deadline)
         guard let stored else {
             throw Refusal(
@@ -326,7 +326,7 @@ enum UploadOperations {
                 "/v1/uploads/\(self.id(name))/chunks/\(number)",
                 bodySHA256: hashes?.dropFirst(Int(number.rawValue) - 1).first)
         }
-        let signed = try await request.sign(targets, self.urlTerms(request))
+        let signed = try await request.sign(targets, self.urlOptions(request))
         let urls = Dictionary(uniqueKeysWithValues: zip(missing, signed))
         return numbers.compactMap { number in
             guard let size = upload.plan.size(of: number) else { return nil }
@@ -339,8 +339,8 @@ enum UploadOperations {
     /// The lifetime of a chunk's URL, which equals an upload's idle timeout.
     private static let urlSeconds: Int64 = 7 * 86_400
 
-    static func urlTerms(_ request: FilesRequest) -> DriveURLs.Terms {
+    static func urlOptions(_ request: FilesRequest) -> DriveURLs.Options {
         let now = request.drives.environment.wallClock
-        return DriveURLs.Terms(.write, expirySeconds: now.seconds + self.urlSeconds)
+        return DriveURLs.Options(.write, expirySeconds: now.seconds + self.urlSeconds)
     }
 }

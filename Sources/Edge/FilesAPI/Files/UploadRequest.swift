@@ -14,7 +14,7 @@ struct UploadRequest {
     let base: FileUpload.Base?
     let chunkHashes: [[UInt8]]?
     let blockHashes: [[UInt8]]?
-    let life: String?
+    let restoreGeneration: String?
     let createsParents: Bool
     let includesURLs: Bool
 
@@ -37,7 +37,7 @@ struct UploadRequest {
         plan.namesChunks = self.chunkHashes != nil
         self.plan = plan
         self.base = try Self.base(in: document, drive: self.target.drive)
-        self.life = try document.text("life")
+        self.restoreGeneration = try document.text("restore_generation")
         self.createsParents = try document.flag("parents")
         self.includesURLs = try document.choice("signed_urls") ?? true
     }

@@ -33,7 +33,8 @@ enum GrantOperations {
         GrantDocument(
             username: grant.recipient.text, displayName: displayName, role: "\(grant.grant.role)",
             grantedBy: grant.grant.grantedBy.text, grantedAt: ISOTime.text(grant.grant.granted),
-            expiresAt: grant.grant.expires.map(ISOTime.text), through: .make(grant.place, in: drive)
+            expiresAt: grant.grant.expires.map(ISOTime.text),
+            through: .make(grant.located, in: drive)
         )
     }
 
@@ -54,12 +55,12 @@ enum GrantOperations {
         }
         let exists = try await request.accounts.isKnown(recipient)
         guard exists else { throw AccountError.noSuchUser(recipient) }
-        let place = try await request.perform(as: .manager, on: file) {
+        let item = try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).setRole(
                 role, of: recipient, on: file.path,
                 expires: document.has("expires_at") ? NewSetting(expires) : nil)
         }
-        await FileOperations.respond(.created, place, in: file.drive, request)
+        await FileOperations.respond(.created, item, in: file.drive, request)
     }
 
     /// Revokes a grant. Users may revoke their own.

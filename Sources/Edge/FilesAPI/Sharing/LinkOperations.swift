@@ -32,9 +32,9 @@ enum LinkOperations {
             guard role >= .editor else { throw DriveRefusal.forbidden }
             return try await drive.nestedLinks(below: file.path.start, limit: Self.maxNestedLinks)
         }
-        let places = try await request.userDrives.places(of: nested.map(\.item))
+        let items = try await request.userDrives.locatedItems(of: nested.map(\.item))
         let links = nested.compactMap { link in
-            places[link.item].map {
+            items[link.item].map {
                 FileLinkDocument(settings: self.describe(link), file: .make($0, in: file.drive))
             }
         }
@@ -51,9 +51,9 @@ enum LinkOperations {
         LinkSettingsDocument(
             id: link.token.id, label: link.label, title: link.title, createdBy: link.creator.text,
             createdAt: ISOTime.text(link.created), expiresAt: link.expires.map(ISOTime.text),
-            password: link.password != nil, role: "\(link.terms.role)",
+            password: link.password != nil, role: "\(link.options.role)",
             downloads: Int(link.downloads.count),
-            maxDownloads: link.terms.maxDownloads.map { Int($0) })
+            maxDownloads: link.options.maxDownloads.map { Int($0) })
     }
 
     /// Returns a machine-readable status, and for an inactive link the reason for users.
@@ -82,8 +82,8 @@ enum LinkOperations {
         link.title = try self.text("title", document) ?? ""
         link.password = try self.password(document)
         link.lifetimeSeconds = try self.lifetimeSeconds(document)
-        link.terms.role = try self.role(document) ?? link.terms.role
-        link.terms.maxDownloads = try self.maxDownloads(document)
+        link.options.role = try self.role(document) ?? link.options.role
+        link.options.maxDownloads = try self.maxDownloads(document)
         let secret = try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).createLink(link, to: file.path)
         }

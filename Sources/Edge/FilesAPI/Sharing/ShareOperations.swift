@@ -12,18 +12,18 @@ enum ShareOperations {
         let subject = try request.subject
         var entries: [ShareDocument] = []
         let shares = try await request.userDrives.shares()
-        let places = try await request.userDrives.find(shares.map(\.notice.item))
+        let items = try await request.userDrives.find(shares.map(\.notice.item))
         let user = try request.userDrives
         let uploaders = await DriveAccess.concurrently(shares) { share in
             try await user.confirmsUploader(share)
         }
-        for (share, (found, isUploader)) in zip(shares, zip(places, uploaders)) {
+        for (share, (found, isUploader)) in zip(shares, zip(items, uploaders)) {
             let notice = share.notice
             let file: FileDocument
             do {
-                let place = try found.get()
-                guard place.isPresent else { continue }
-                file = FileDocument.make(place, in: notice.item.drive)
+                let located = try found.get()
+                guard located.isPresent else { continue }
+                file = FileDocument.make(located, in: notice.item.drive)
             } catch is DriveRefusal {
                 // The item was deleted or access was just revoked, unless the user is an uploader,
                 // who sees only its name.
@@ -67,7 +67,7 @@ enum ShareOperations {
         for drive in [subject.user.drive] + others.map(\.drive) {
             do {
                 let given = try await request.drive(drive).grants(on: nil)
-                grants += given.filter { self.isShared($0.place, by: subject) }
+                grants += given.filter { self.isShared($0.located, by: subject) }
                     .map { GrantOperations.describe($0, in: drive) }
                 links += try await self.links(into: drive, request, subject)
             } catch {
@@ -80,21 +80,21 @@ enum ShareOperations {
         await request.respond(.ok, SharedByMeDocument(grants: grants, links: links))
     }
 
-    private static func isShared(_ place: LocatedItem, by subject: Subject) -> Bool {
-        place.isPresent && place.owner == subject.user.owner
+    private static func isShared(_ item: LocatedItem, by subject: Subject) -> Bool {
+        item.isPresent && item.owner == subject.user.owner
     }
 
     private static func links(
         into drive: BucketName, _ request: FilesRequest, _ subject: Subject
     ) async throws -> [FileLinkDocument] {
         let links = try await request.drive(drive).allLinks()
-        let places = try await request.userDrives.places(of: links.map(\.item))
+        let items = try await request.userDrives.locatedItems(of: links.map(\.item))
         return links.compactMap { link in
-            guard let place = places[link.item], self.isShared(place, by: subject) else {
+            guard let located = items[link.item], self.isShared(located, by: subject) else {
                 return nil
             }
             return FileLinkDocument(
-                settings: LinkOperations.describe(link), file: .make(place, in: drive))
+                settings: LinkOperations.describe(link), file: .make(located, in: drive))
         }
     }
 }

@@ -47,7 +47,7 @@ enum PartOperations {
         let name = String(decoding: PercentCoding.encode(Array(file.name.utf8)), as: UTF8.self)
         // The name needn't be signed, since the upload accepts only its own.
         let target = try await request.sign(
-            [DriveURLs.Target("/api/parts/\(id)/\(part)")], UploadOperations.urlTerms(request))[0]
+            [DriveURLs.Target("/api/parts/\(id)/\(part)")], UploadOperations.urlOptions(request))[0]
         let url = request.exchange.url(of: "\(target)&fileName=\(name)")
         await request.respond(.ok, .object([Member("presignedUrl", .text(url))]))
     }
@@ -59,10 +59,10 @@ enum PartOperations {
             let label = request.parameter("fileName")
         else { throw Refusal(of: DriveRefusal.noSuchUpload) }
         let name = UploadName(bucket: drive, id: UploadID(rawValue: id))
-        let stated = try PutOptions(request.exchange.head).stated
+        let declared = try PutOptions(request.exchange.head).declared
         let body = ExchangeBody(request.exchange)
         let etag = try await FileUploads(request.drives).store(
-            number, of: name, label: label, body, stated: stated, by: request.subject,
+            number, of: name, label: label, body, declared: declared, by: request.subject,
             on: request.exchange.loop, deadline: request.deadline)
         await request.respond(.ok) { $0.add(etag: etag) }
     }

@@ -71,12 +71,12 @@ enum TextbookOperations {
     static func beginUploadByHashes(_ request: FilesRequest) async throws {
         let document = try await request.document(limitBytes: self.documentLimitBytes)
         let size = try UploadOperations.size(document, field: "size")
-        let stated = try self.chunks(in: document)
-        guard let first = stated.first, let last = stated.last else {
+        let declared = try self.chunks(in: document)
+        guard let first = declared.first, let last = declared.last else {
             throw Refusal.invalid("chunks", "chunks is missing")
         }
-        guard stated.dropLast().allSatisfy({ $0.size == first.size }), last.size <= first.size,
-            last.size > 0 || stated.count == 1
+        guard declared.dropLast().allSatisfy({ $0.size == first.size }), last.size <= first.size,
+            last.size > 0 || declared.count == 1
         else {
             throw Refusal.invalid(
                 "chunks",
@@ -84,18 +84,18 @@ enum TextbookOperations {
             )
         }
         // Check the first chunk before summing, since the sum could overflow.
-        guard first.size <= size, stated.reduce(0, { $0 + $1.size }) == size else {
+        guard first.size <= size, declared.reduce(0, { $0 + $1.size }) == size else {
             throw Refusal.invalid("size", "size must be the sum of the sizes of all chunks")
         }
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: max(first.size, 1))
         plan.namesChunks = true
-        plan.fingerprint = SHA256.hash(stated.flatMap(\.hash))
+        plan.fingerprint = SHA256.hash(declared.flatMap(\.hash))
         // If the chunks are blocks, this is the hash by which the drive finds content that it has.
         if first.size == CatalogLimits.blockBytes { plan.details.contentHash = plan.fingerprint }
         let (name, upload) = try await self.open(
             plan, named: try document.requiredText("name"),
             type: try document.mediaType("mimeType"), request)
-        let hashes = stated.map(\.hash)
+        let hashes = declared.map(\.hash)
         let chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
         let described = zip(chunks, hashes).map { chunk, hash in
             JSONValue.object([
@@ -251,8 +251,8 @@ enum TextbookOperations {
     }
 
     static func metadata(_ request: FilesRequest) async throws {
-        let place = try await request.findPresent(try request.file)
-        await request.respond(.ok, .object([Member("metadata", self.describe(place.item))]))
+        let located = try await request.findPresent(try request.file)
+        await request.respond(.ok, .object([Member("metadata", self.describe(located.item))]))
     }
 
     private static let downloadSeconds: Int64 = 300
@@ -260,18 +260,18 @@ enum TextbookOperations {
     /// Returns a signed URL for the current version that is valid for five minutes.
     static func download(_ request: FilesRequest) async throws {
         let file = try request.file
-        let place = try await request.findPresent(file)
-        guard let head = place.item.file?.head else { throw Refusal(of: DriveRefusal.wrongKind) }
-        let path = DownloadURLOperations.path(of: place.item.number, head.version, in: file.drive)
+        let located = try await request.findPresent(file)
+        guard let head = located.item.file?.head else { throw Refusal(of: DriveRefusal.wrongKind) }
+        let path = DownloadURLOperations.path(of: located.item.number, head.version, in: file.drive)
         let expiry = request.drives.environment.wallClock.seconds + self.downloadSeconds
         let target = try await request.sign(
-            [DriveURLs.Target(path)], DriveURLs.Terms(.read, expirySeconds: expiry))[0]
+            [DriveURLs.Target(path)], DriveURLs.Options(.read, expirySeconds: expiry))[0]
         await request.respond(
             .ok,
             .object([
                 Member(
                     "download_url", .text(DownloadURLOperations.nearestOrigin(request) + target)),
-                Member("metadata", self.describe(place.item)),
+                Member("metadata", self.describe(located.item)),
             ]))
     }
 
@@ -319,7 +319,7 @@ enum TextbookOperations {
     private static func users(
         _ document: JSONBody, toShare file: FileReference, _ request: FilesRequest
     ) async throws -> [UserName] {
-        let owner = try await request.find(file).place.owner
+        let owner = try await request.find(file).located.owner
         var users: [UserName] = []
         for field in ["shared_with", "users"] {
             for value in try document.members(field, limit: CatalogLimits.grantsPerItem) {

@@ -89,8 +89,8 @@ enum TeamOperations {
 
     static func remove(_ request: FilesRequest) async throws {
         let name = try self.name(request)
-        let heir = try UserOperations.heir(request)
-        try await request.accounts.removeTeam(name, heir: heir)
+        let newOwner = try UserOperations.newOwner(request)
+        try await request.accounts.removeTeam(name, newOwner: newOwner)
         await request.respond(.noContent)
     }
 

@@ -137,24 +137,26 @@ enum UserOperations {
         guard name != (try request.user) else {
             throw Refusal(.conflict, code: "is-yourself", "You can't remove yourself")
         }
-        let heir = try self.heir(request)
-        try await request.accounts.remove(name, heir: heir)
+        let newOwner = try self.newOwner(request)
+        try await request.accounts.remove(name, newOwner: newOwner)
         // The account's own log is deleted or transferred with its drive.
         request.audit(.userRemoved, name, in: try request.user.drive)
         await request.respond(.noContent)
     }
 
     /// Returns the new owner for the drives of a removed user or team, or `nil` to delete them.
-    static func heir(_ request: FilesRequest) throws -> UserName? {
-        guard let text = request.parameter("heir") else {
+    static func newOwner(_ request: FilesRequest) throws -> UserName? {
+        guard let text = request.parameter("new_owner") else {
             throw Refusal.invalid(
-                "heir", "heir is missing. Name the drive's new owner, or use nobody to delete it")
+                "new_owner",
+                "new_owner is missing. Name the drive's new owner, or use nobody to delete it")
         }
-        let heir = UserName(text)
-        guard heir != nil || text == "nobody" else {
-            throw Refusal.invalid("heir", "heir must be the name of a user or team, or nobody")
+        let newOwner = UserName(text)
+        guard newOwner != nil || text == "nobody" else {
+            throw Refusal.invalid(
+                "new_owner", "new_owner must be the name of a user or team, or nobody")
         }
-        return text == "nobody" ? nil : heir
+        return text == "nobody" ? nil : newOwner
     }
 
     // MARK: Invitations

@@ -61,7 +61,7 @@ extension APIExchange {
         return self.leaseDraft?.table
     }
 
-    /// Returns a client's address for the audit log, with that of the cache node that stated it.
+    /// Returns a client's address for the audit log, with that of the cache node that declared it.
     package func auditAddress(_ client: String) -> String {
         self.cacheNode.map { ReadAudit.address(client, via: $0.address) } ?? client
     }

@@ -31,7 +31,7 @@ import Wire
         @Tag(2) case chunks(ChunkRun, frames: SealedFrames?)
     }
 
-    /// The terms on which a lease serves later requests with the same `ReuseKey`.
+    /// The conditions under which a lease serves later requests with the same `ReuseKey`.
     @Wire package struct Reuse: WireMessage, Equatable {
         package var lifetime: Duration
         /// The only clients that may be served, or `nil` for all.
@@ -45,7 +45,7 @@ import Wire
     package let token: LeaseToken
     package let response: ReadyResponse
     package var content: Content
-    /// The terms of reuse, or `nil` if the lease serves only the request that it answers.
+    /// The conditions of reuse, or `nil` if the lease serves only the request that it answers.
     package let reuse: Reuse?
 
     package var id: LeaseID { self.token.id }

@@ -8,8 +8,8 @@ import Synchronization
 
 /// What an edge remembers about a lease.
 final class IssuedLease: Sendable {
-    /// The terms of a reusable lease.
-    struct Terms: Sendable {
+    /// The conditions of a reusable lease.
+    struct Options: Sendable {
         let reuse: LeaseDraft.Reuse
         let lifetime: Duration
         /// The groups whose streams announce `hashes`.
@@ -41,15 +41,15 @@ final class IssuedLease: Sendable {
     /// The checks that authorized the request.
     let access: AccessLease
     let audit: LeaseDraft.Audit?
-    /// The terms of reuse, or `nil` if the lease serves one request.
-    let terms: Terms?
+    /// The conditions of reuse, or `nil` if the lease serves one request.
+    let options: Options?
     let sizeBytes: Int
     let transfers: Mutex<Transfers>
 
     init(
         _ key: LeaseIndex.Key, number: UInt64, _ response: ReadyResponse,
         _ content: ReadableContent,
-        terms: Terms?, for exchange: APIExchange
+        options: Options?, for exchange: APIExchange
     ) {
         self.key = key
         self.number = number
@@ -60,7 +60,7 @@ final class IssuedLease: Sendable {
         self.access = AccessLease(on: exchange.loop)
         self.access.adoptChecks(of: exchange.lease)
         self.audit = exchange.leaseDraft?.audit
-        self.terms = terms
+        self.options = options
         self.transfers = Mutex(Transfers(lastActive: self.issued))
         let contentBytes =
             switch content {

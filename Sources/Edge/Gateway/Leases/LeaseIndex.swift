@@ -48,20 +48,20 @@ struct LeaseIndex: Sendable {
             self.drop(evicted)
         }
         self.leases.insert(lease, for: lease.key, sizeBytes: lease.sizeBytes)
-        for hash in lease.terms?.hashes ?? [] {
+        for hash in lease.options?.hashes ?? [] {
             self.watched[hash, default: [:]][lease.number] = lease
         }
     }
 
     /// Returns whether a lease is reusable and hasn't been dropped.
     func isWatched(_ lease: IssuedLease) -> Bool {
-        lease.terms?.hashes.first.flatMap { self.watched[$0]?[lease.number] } != nil
+        lease.options?.hashes.first.flatMap { self.watched[$0]?[lease.number] } != nil
     }
 
     /// Ends the reuse of a lease. That of a cache node remains for its transfers in progress.
     mutating func drop(_ lease: IssuedLease) {
         guard self.isWatched(lease) else { return }
-        for hash in lease.terms?.hashes ?? [] {
+        for hash in lease.options?.hashes ?? [] {
             self.watched[hash]?[lease.number] = nil
             if self.watched[hash]?.isEmpty == true { self.watched[hash] = nil }
         }

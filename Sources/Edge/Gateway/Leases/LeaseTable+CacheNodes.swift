@@ -134,7 +134,7 @@ extension LeaseTable {
             return (lease, lease.map(state.index.isWatched) ?? false)
         }
         guard let lease else { return nil }
-        let overdue = now - lease.issued - (lease.terms?.lifetime ?? .zero)
+        let overdue = now - lease.issued - (lease.options?.lifetime ?? .zero)
         guard overdue < Self.maxTransferTime else { return nil }
         let isReusable = isWatched && overdue < .zero
         return lease.transfers.withLock { transfers in
@@ -174,7 +174,7 @@ extension LeaseTable {
         for hit in request.hits {
             guard let address = IPAddress(hit.address)?.canonicalText else { continue }
             let lease = self.state.withLock { $0.index.find(.token(hit.lease, node)) }
-            guard let lease, lease.terms != nil else { continue }
+            guard let lease, lease.options != nil else { continue }
             lease.audit?(exchange.auditAddress(address), hit.count, loop)
         }
         let active = request.active.map { (id: $0.id, lease: self.transfer($0, of: node)) }

@@ -79,20 +79,22 @@ package final class LeaseTable: Sendable {
         let method = exchange.head.method
         guard method == .get || method == .head, exchange.cacheNode == nil else { return false }
         let key = LeaseIndex.Key.request(ReuseKey(exchange.head))
-        guard let lease = self.state.withLock({ $0.index.find(key) }), let terms = lease.terms,
-            let confirmed = self.streams.confirmedTime(of: terms.groups)
+        guard let lease = self.state.withLock({ $0.index.find(key) }), let options = lease.options,
+            let confirmed = self.streams.confirmedTime(of: options.groups)
         else { return false }
         let now = exchange.loop.now
         let use = LeaseUse(.reused, age: now - lease.issued, staleness: now - confirmed)
         // Hits let the API's caches go cold, so it would make the URLs of buckets wait in an
         // outage.
-        let isInBucket = terms.reuse.tags.contains { if case .object = $0 { true } else { false } }
-        guard use.age < terms.lifetime, use.staleness < self.streams.boundedAge,
+        let isInBucket = options.reuse.tags.contains {
+            if case .object = $0 { true } else { false }
+        }
+        guard use.age < options.lifetime, use.staleness < self.streams.boundedAge,
             isInBucket || use.staleness < Self.maxStaleness,
-            self.allows(exchange, terms.reuse)
+            self.allows(exchange, options.reuse)
         else { return false }
-        if terms.reuse.age == .current {
-            for group in terms.groups {
+        if options.reuse.age == .current {
+            for group in options.groups {
                 guard await self.streams.catchUp(with: group) else { return false }
             }
             guard self.state.withLock({ $0.index.isWatched(lease) }) else { return false }
@@ -142,11 +144,11 @@ package final class LeaseTable: Sendable {
             apiHeaders: HeaderBlock(
                 lines: exchange.commonHeaders.bytes[draft.commonHeaderBytes...]),
             crossOrigin: rules, validity: draft.reuse?.until.map { $0 - now })
-        let terms = draft.reuse.flatMap { self.terms($0, of: reader.head, at: now) }
+        let options = draft.reuse.flatMap { self.options($0, of: reader.head, at: now) }
         guard let node = exchange.cacheNode?.node else {
-            if terms != nil {
+            if options != nil {
                 let key = LeaseIndex.Key.request(ReuseKey(exchange.head).detached)
-                self.add(key, response, reader.content, terms, exchange) { true }
+                self.add(key, response, reader.content, options, exchange) { true }
             }
             return try await response.send(reader, to: exchange, as: LeaseUse(.issued))
         }
@@ -155,13 +157,13 @@ package final class LeaseTable: Sendable {
         let token = LeaseToken(id, secret: secret)
         let content = try await self.firstContent(of: reader, settings, for: exchange)
         let path = draft.bucketPath.map { Array($0)[...] }
-        let position = self.add(.token(token, node), response, reader.content, terms, exchange) {
+        let position = self.add(.token(token, node), response, reader.content, options, exchange) {
             await self.rules(at: path) == rules
         }
         var reuse: ContentLease.Reuse?
-        if let terms, let position {
+        if let options, let position {
             reuse = ContentLease.Reuse(
-                lifetime: terms.lifetime, network: terms.reuse.network, groups: terms.groups,
+                lifetime: options.lifetime, network: options.reuse.network, groups: options.groups,
                 position: position)
         }
         self.issued.add()
@@ -176,17 +178,17 @@ package final class LeaseTable: Sendable {
         return await self.access.buckets.crossOriginRules(of: bucket)
     }
 
-    /// Returns the terms of reuse, or `nil` if the object or the URL's expiry forbids it.
-    private func terms(
+    /// Returns the conditions of reuse, or `nil` if the object or the URL's expiry forbids it.
+    private func options(
         _ reuse: LeaseDraft.Reuse, of head: ObjectHead, at now: Timestamp
-    ) -> IssuedLease.Terms? {
+    ) -> IssuedLease.Options? {
         let limits = [head.cacheControl(at: now)?.lifetime, reuse.until.map { $0 - now }]
         let lifetime = limits.compactMap { $0 }.reduce(Self.maxLifetime, min)
         guard lifetime > .zero, let groups = self.groups(of: reuse.tags), !groups.isEmpty else {
             return nil
         }
         let access = groups.map(Self.hash) + reuse.tags.flatMap(\.access)
-        return IssuedLease.Terms(
+        return IssuedLease.Options(
             reuse: reuse, lifetime: lifetime, groups: groups,
             hashes: access + reuse.tags.compactMap(\.content), accessHashes: access)
     }
@@ -203,23 +205,23 @@ package final class LeaseTable: Sendable {
     @discardableResult
     private func add(
         _ key: LeaseIndex.Key, _ response: ReadyResponse, _ content: ReadableContent,
-        _ terms: IssuedLease.Terms?, _ exchange: APIExchange,
+        _ options: IssuedLease.Options?, _ exchange: APIExchange,
         isCurrent: @escaping @Sendable () async -> Bool
     ) -> FeedPosition? {
         let began = exchange.leaseDraft?.began ?? Instant(nanoseconds: 0)
         let number = self.count.add(1, ordering: .relaxed).newValue
         let node = exchange.cacheNode?.node
         let (lease, position, isInDoubt) = self.update { index in
-            let terms = index.wasInvalidated(terms?.hashes ?? [], since: began) ? nil : terms
+            let options = index.wasInvalidated(options?.hashes ?? [], since: began) ? nil : options
             let lease = IssuedLease(
-                key, number: number, response, content, terms: terms, for: exchange)
-            if terms != nil || node != nil { index.insert(lease) }
+                key, number: number, response, content, options: options, for: exchange)
+            if options != nil || node != nil { index.insert(lease) }
             let isInDoubt = index.wasInvalidated(
-                terms?.accessHashes ?? [], since: began - Self.maxCredentialAge)
-            return (lease, terms == nil ? nil : node.map(index.position), isInDoubt)
+                options?.accessHashes ?? [], since: began - Self.maxCredentialAge)
+            return (lease, options == nil ? nil : node.map(index.position), isInDoubt)
         }
         // This starts following the groups, and confirms them for the next request.
-        _ = self.streams.confirmedTime(of: terms?.groups ?? [])
+        _ = self.streams.confirmedTime(of: options?.groups ?? [])
         if isInDoubt {
             let loop = exchange.loop
             loop.spawn { await self.recheck(lease, on: loop, isCurrent) }
@@ -238,14 +240,14 @@ package final class LeaseTable: Sendable {
                 guard self.state.withLock({ $0.index.isWatched(lease) }) else { return }
                 let deadline = loop.now + Self.maxStaleness
                 // A check may otherwise fall back on stale keys.
-                if lease.terms?.groups.contains(.system) == true {
+                if lease.options?.groups.contains(.system) == true {
                     try await self.links.revalidateKeys(deadline: deadline)
                 }
                 try await lease.access.recheck(by: deadline)
             }
             // The lookups have also corrected the group table, if a slot had moved.
-            if await isCurrent(), let terms = lease.terms,
-                self.groups(of: terms.reuse.tags) == terms.groups
+            if await isCurrent(), let options = lease.options,
+                self.groups(of: options.reuse.tags) == options.groups
             {
                 return
             }

@@ -12,7 +12,7 @@ import Signing
 /// revoked with its session, or without one, like the user's access keys.
 package struct DriveURLs: Sendable {
     /// What the URLs of one batch have in common.
-    @Memberwise package struct Terms: Sendable {
+    @Memberwise package struct Options: Sendable {
         @Label("_") package let methods: LinkMethods
         package let expirySeconds: Int64
         /// The network that the client must be in, if any.
@@ -49,21 +49,21 @@ package struct DriveURLs: Sendable {
     ///
     /// The same arguments yield the same URLs until the key is rotated, so caches recognize them.
     package func sign(
-        _ targets: [Target], _ terms: Terms, for signedIn: SignedInUser, deadline: Instant
+        _ targets: [Target], _ options: Options, for signedIn: SignedInUser, deadline: Instant
     ) async throws -> [String] {
-        guard terms.isBoundToSession || signedIn.session.mayManageAccount else {
+        guard options.isBoundToSession || signedIn.session.mayManageAccount else {
             throw Refusal(
                 .forbidden, "An app password or scoped session can't create URLs that outlive it")
         }
         let user = LinkUser(
             name: signedIn.user.name.text,
-            session: terms.isBoundToSession ? signedIn.session.token.sha256 : nil)
+            session: options.isBoundToSession ? signedIn.session.token.sha256 : nil)
         let policies = targets.map { target in
             var policy = LinkPolicy(
-                id: LinkID(0), keyID: LinkKeyID(0), methods: terms.methods,
+                id: LinkID(0), keyID: LinkKeyID(0), methods: options.methods,
                 path: .exact(Array(target.path.utf8.dropFirst())), notBeforeSeconds: 0,
-                expirySeconds: terms.expirySeconds, epochs: Self.epochs(of: signedIn.user),
-                network: terms.network)
+                expirySeconds: options.expirySeconds, epochs: Self.epochs(of: signedIn.user),
+                network: options.network)
             policy.user = user
             policy.bodySHA256 = target.bodySHA256
             return policy

@@ -28,12 +28,12 @@ struct TrashCollection {
             await self.request.respond(.noContent)
         case ("MOVE", 2):
             let item = try await self.item(names[1])
-            let target = self.request.head.headers.stated("destination").flatMap(DAVPath.path)
+            let target = self.request.head.headers.nonEmptyText("destination").flatMap(DAVPath.path)
             guard let target, target.path.starts(with: (self.base + "/restore/").utf8) else {
                 throw DAVProblem(.forbidden, "To restore an item, move it to \(self.base)/restore")
             }
-            let place = try await self.request.drive(item.drive).restore(item.number)
-            await FileMethods.respond(place, in: item.drive, isNew: true, self.request)
+            let located = try await self.request.drive(item.drive).restore(item.number)
+            await FileMethods.respond(located, in: item.drive, isNew: true, self.request)
         default: throw DAVProblem(Refusal.methodNotAllowed(but: "PROPFIND, MOVE, DELETE"))
         }
     }
@@ -78,23 +78,23 @@ struct TrashCollection {
     }
 
     private func describe(
-        _ place: LocatedItem, in drive: BucketName, _ mounts: [FoundMount], at top: String,
+        _ located: LocatedItem, in drive: BucketName, _ mounts: [FoundMount], at top: String,
         _ wanted: PropertySelection, _ response: inout MultiStatus
     ) {
-        guard case .deleted(let time, _) = place.item.state else { return }
-        let id = self.request.syncID(of: place.item, in: drive)
-        let name = place.item.name.description
-        let above = mounts.first { $0.mount.item == DriveItem(place.top, in: drive) }
-        let folders = (above.map { [$0.mount.name] } ?? []) + place.folders.map(\.name)
+        guard case .deleted(let time, _) = located.item.state else { return }
+        let id = self.request.syncID(of: located.item, in: drive)
+        let name = located.item.name.description
+        let above = mounts.first { $0.mount.item == DriveItem(located.top, in: drive) }
+        let folders = (above.map { [$0.mount.name] } ?? []) + located.folders.map(\.name)
         let location = (folders.map(\.description) + [name]).joined(separator: "/")
         let values =
-            Self.defaultValues(place.item, id) + [
+            Self.defaultValues(located.item, id) + [
                 DAVProperty(.nextcloud("trashbin-filename"), name),
                 DAVProperty(.nextcloud("trashbin-original-location"), location),
                 DAVProperty(.nextcloud("trashbin-deletion-time"), "\(time.milliseconds / 1_000)"),
             ]
         let href = top + DAVPath.escaped("\(name).d\(id.number)")
-        wanted.describe(values, at: href + (place.item.isFolder ? "/" : ""), in: &response)
+        wanted.describe(values, at: href + (located.item.isFolder ? "/" : ""), in: &response)
     }
 
     /// Lists the contents of a deleted folder.

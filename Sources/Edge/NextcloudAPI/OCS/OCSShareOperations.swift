@@ -41,7 +41,7 @@ import WebDAV
             let text =
                 switch self {
                 case .grant(let grant, let drive):
-                    "\(drive):\(grant.place.item.number):\(grant.recipient)"
+                    "\(drive):\(grant.located.item.number):\(grant.recipient)"
                 case .link(let link, _): Hex.encode(link.token.sha256)
                 }
             return StableHash.of(text.utf8) & 0x7fff_ffff
@@ -76,24 +76,24 @@ import WebDAV
             return .array(mounts.filter { $0.mount.origin != .teamDrive }.map(self.describe))
         }
         guard let path = form["path"] else { return .array(try await self.reveal(self.all())) }
-        let (place, drive) = try await self.place(path)
+        let (located, drive) = try await self.locate(path)
         if form["subfiles"] == "true" {
             // The apps ask this for every folder that they open, to mark shared items. URLs in the
             // response would fill the audit log.
             let all = drive == self.own ? try await self.all() : []
             return .array(
-                all.filter { self.item(of: $0).item.folder == place.item.number }
+                all.filter { self.item(of: $0).item.folder == located.item.number }
                     .map { self.describe($0) })
         }
         // Only managers see who else has access.
-        guard place.role == .manager else { return [] }
-        return .array(try await self.reveal(self.shares(of: place, in: drive)))
+        guard located.role == .manager else { return [] }
+        return .array(try await self.reveal(self.shares(of: located, in: drive)))
     }
 
     /// Describes shares of one drive, with the URLs of their links. This is audited.
     private func reveal(_ shares: [Share]) async throws -> [JSONValue] {
         var links: [(link: DriveLink, item: Item)] = []
-        for case .link(let link, let place) in shares { links.append((link, place.item)) }
+        for case .link(let link, let located) in shares { links.append((link, located.item)) }
         guard let drive = links.first?.link.item.drive else {
             return shares.map { self.describe($0) }
         }
@@ -101,20 +101,20 @@ import WebDAV
         return shares.map { self.describe($0, secrets: secrets) }
     }
 
-    private func place(_ path: String) async throws -> (LocatedItem, BucketName) {
+    private func locate(_ path: String) async throws -> (LocatedItem, BucketName) {
         let target = try await self.request.target(
             try await self.request.locate(inTree: path), withFolder: false)
-        guard let place = target.place else { throw DAVProblem.notFound }
-        return (place, target.drive)
+        guard let item = target.located else { throw DAVProblem.notFound }
+        return (item, target.drive)
     }
 
-    private func shares(of place: LocatedItem, in drive: BucketName) async throws -> [Share] {
-        let path = ItemPath(from: place.item.number)
+    private func shares(of located: LocatedItem, in drive: BucketName) async throws -> [Share] {
+        let path = ItemPath(from: located.item.number)
         let grants = try await self.request.drive(drive).grants(on: path)
         let links = try await self.request.query(
             DriveLinksQuery(to: path, in: drive, for: self.request.subject))
-        return grants.filter { $0.place.item.number == place.item.number }
-            .map { .grant($0, drive) } + links.map { .link($0, place) }
+        return grants.filter { $0.located.item.number == located.item.number }
+            .map { .grant($0, drive) } + links.map { .link($0, located) }
     }
 
     /// Returns all shares in the user's own drive.
@@ -125,7 +125,7 @@ import WebDAV
         var shares = grants.map { Share.grant($0, own) }
         for link in links {
             let found = try await self.request.find(ItemPath(from: link.item.number), in: own)
-            if let found { shares.append(.link(link, found.place)) }
+            if let found { shares.append(.link(link, found.located)) }
         }
         return shares
     }
@@ -133,9 +133,9 @@ import WebDAV
     private func share(_ id: String) async throws -> Share {
         let number = UInt64(id)
         if let share = try await self.all().first(where: { $0.id == number }) { return share }
-        for found in try await FoundMounts(self.request).present where found.place.role == .manager
-        {
-            let shares = try await self.shares(of: found.place, in: found.mount.item.drive)
+        for found in try await FoundMounts(self.request).present
+        where found.located.role == .manager {
+            let shares = try await self.shares(of: found.located, in: found.mount.item.drive)
             if let share = shares.first(where: { $0.id == number }) { return share }
         }
         throw DAVProblem(.notFound, "The share doesn't exist or has expired")
@@ -148,39 +148,39 @@ import WebDAV
         guard let kind = form["shareType"].flatMap({ UInt64($0) }).flatMap(Kind.init) else {
             throw DAVProblem.malformed("shareType must be 0 (user), 1 (team) or 3 (link)")
         }
-        let (place, drive) = try await self.place(path)
-        let role = try SharePermissions.role(in: form, on: place.item, isLink: kind == .link)
+        let (located, drive) = try await self.locate(path)
+        let role = try SharePermissions.role(in: form, on: located.item, isLink: kind == .link)
         guard kind == .link else {
             let name = form["shareWith"].flatMap { UserName($0) }
             guard let name, try await self.isKnown(name, kind) else {
                 throw DAVProblem(.notFound, "No user or team has this name")
             }
             try await self.set(
-                role ?? .editor, for: name, on: place, in: drive, expires: try self.expiry(form))
-            let shares = try await self.shares(of: place, in: drive)
+                role ?? .editor, for: name, on: located, in: drive, expires: try self.expiry(form))
+            let shares = try await self.shares(of: located, in: drive)
             for case .grant(let grant, _) in shares where grant.recipient == name {
                 return self.describe(.grant(grant, drive))
             }
             throw DAVProblem(.notFound, "The share was just removed")
         }
-        return try await self.createLink(to: place, in: drive, as: role ?? .viewer, form)
+        return try await self.createLink(to: located, in: drive, as: role ?? .viewer, form)
     }
 
     private func createLink(
-        to place: LocatedItem, in drive: BucketName, as role: DriveRole, _ form: RequestParameters
+        to located: LocatedItem, in drive: BucketName, as role: DriveRole, _ form: RequestParameters
     ) async throws -> JSONValue {
         var link = DriveAccess.NewLink()
         link.label = (form["label"] ?? form["note"] ?? "").prefix(
             bytes: CatalogLimits.userLabelBytes)
         link.password = form["password"]
-        link.terms.role = role
+        link.options.role = role
         link.lifetimeSeconds = try self.lifetimeSeconds(form)
         let secret = try await self.request.drive(drive)
-            .createLink(link, to: ItemPath(from: place.item.number))
+            .createLink(link, to: ItemPath(from: located.item.number))
         let token = TokenHash(of: secret.text)
-        let shares = try await self.shares(of: place, in: drive)
+        let shares = try await self.shares(of: located, in: drive)
         for case .link(let made, _) in shares where made.token == token {
-            return self.describe(.link(made, place), secrets: [token: secret.text])
+            return self.describe(.link(made, located), secrets: [token: secret.text])
         }
         throw DAVProblem(.notFound, "The link was just revoked")
     }
@@ -207,27 +207,27 @@ import WebDAV
     }
 
     private func change(_ share: Share, _ form: RequestParameters) async throws -> JSONValue {
-        if case .link(let link, let place) = share {
-            return try await self.change(link, to: place, form)
+        if case .link(let link, let located) = share {
+            return try await self.change(link, to: located, form)
         }
         guard case .grant(let grant, let drive) = share else { throw DAVProblem.notFound }
-        let role = try SharePermissions.role(in: form, on: grant.place.item, isLink: false)
+        let role = try SharePermissions.role(in: form, on: grant.located.item, isLink: false)
         try await self.set(
-            role ?? grant.grant.role, for: grant.recipient, on: grant.place, in: drive,
+            role ?? grant.grant.role, for: grant.recipient, on: grant.located, in: drive,
             expires: try self.expiry(form))
-        let shares = try await self.shares(of: grant.place, in: drive)
+        let shares = try await self.shares(of: grant.located, in: drive)
         return shares.first { $0.id == share.id }.map { self.describe($0) } ?? []
     }
 
     /// Updates a link. Clients send only changed parameters, and an empty value to clear one.
     private func change(
-        _ link: DriveLink, to place: LocatedItem, _ form: RequestParameters
+        _ link: DriveLink, to located: LocatedItem, _ form: RequestParameters
     ) async throws -> JSONValue {
         var changes = LinkChanges()
         if form.has("label") {
             changes.label = (form["label"] ?? "").prefix(bytes: CatalogLimits.userLabelBytes)
         }
-        changes.role = try SharePermissions.role(in: form, on: place.item, isLink: true)
+        changes.role = try SharePermissions.role(in: form, on: located.item, isLink: true)
         if form.has("expireDate") {
             changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(form))
         }
@@ -235,9 +235,9 @@ import WebDAV
         let isNew = form.has("password") && form["password"] != Self.hiddenPassword
         let password = isNew ? NewSetting(form["password"]) : nil
         try await self.request.drive(link.item.drive).change(link, changes, password: password)
-        let shares = try await self.shares(of: place, in: link.item.drive)
+        let shares = try await self.shares(of: located, in: link.item.drive)
         for case .link(let changed, _) in shares where changed.token == link.token {
-            return try await self.reveal([.link(changed, place)])[0]
+            return try await self.reveal([.link(changed, located)])[0]
         }
         throw DAVProblem(.notFound, "The link was just revoked")
     }
@@ -245,7 +245,7 @@ import WebDAV
     private func delete(_ share: Share) async throws {
         switch share {
         case .grant(let grant, let drive):
-            try await self.set(nil, for: grant.recipient, on: grant.place, in: drive)
+            try await self.set(nil, for: grant.recipient, on: grant.located, in: drive)
         case .link(let link, _):
             let isRevoked = try await self.request.drive(link.item.drive).revoke(link)
             guard isRevoked else { throw DAVProblem.notFound }
@@ -253,11 +253,11 @@ import WebDAV
     }
 
     private func set(
-        _ role: DriveRole?, for name: UserName, on place: LocatedItem, in drive: BucketName,
+        _ role: DriveRole?, for name: UserName, on located: LocatedItem, in drive: BucketName,
         expires: NewSetting<Timestamp>? = nil
     ) async throws {
         try await self.request.drive(drive)
-            .setRole(role, of: name, on: ItemPath(from: place.item.number), expires: expires)
+            .setRole(role, of: name, on: ItemPath(from: located.item.number), expires: expires)
     }
 
     // MARK: Recipients
@@ -306,8 +306,8 @@ extension OCSShareOperations {
 
     private func item(of share: Share) -> LocatedItem {
         switch share {
-        case .grant(let grant, _): grant.place
-        case .link(_, let place): place
+        case .grant(let grant, _): grant.located
+        case .link(_, let located): located
         }
     }
 
@@ -316,7 +316,7 @@ extension OCSShareOperations {
     }
 
     private func describe(_ share: Share, secrets: [TokenHash: String] = [:]) -> JSONValue {
-        let place = self.item(of: share)
+        let located = self.item(of: share)
         var members: [JSONValue.Member] = [.init("id", .text("\(share.id)"))]
         let drive: BucketName
         switch share {
@@ -342,7 +342,7 @@ extension OCSShareOperations {
                 .init("share_with", link.password == nil ? .null : .text(Self.hiddenPassword)),
                 .init("share_with_displayname", .text(link.label)),
                 .init("password", link.password == nil ? .null : .text(Self.hiddenPassword)),
-                .init("permissions", .integer(SharePermissions.of(link.terms.role))),
+                .init("permissions", .integer(SharePermissions.of(link.options.role))),
                 .init("stime", .integer(link.created.milliseconds / 1_000)),
                 .init("uid_owner", .text(link.creator.text)),
                 .init("displayname_owner", .text(link.creator.text)),
@@ -351,17 +351,18 @@ extension OCSShareOperations {
                 .init("url", .text(url ?? "")), .init("token", .text(secret ?? "")),
             ]
         }
-        let names = place.folders.map(\.name) + [place.item.name]
+        let names = located.folders.map(\.name) + [located.item.name]
         return .object(
             members
                 + self.members(
-                    of: place, in: drive, at: "/" + names.map(\.description).joined(separator: "/"))
+                    of: located, in: drive,
+                    at: "/" + names.map(\.description).joined(separator: "/"))
         )
     }
 
     /// Describes an item that is shared with the user.
     private func describe(_ found: FoundMount) -> JSONValue {
-        let (mount, place) = (found.mount, found.place)
+        let (mount, located) = (found.mount, found.located)
         let id = StableHash.of("\(mount.item.drive):\(mount.item.number)".utf8) & 0x7fff_ffff
         let isTeam = mount.origin == .teamShare
         return .object(
@@ -370,17 +371,17 @@ extension OCSShareOperations {
                 .init("share_type", .integer((isTeam ? Kind.team : .user).rawValue)),
                 .init("share_with", .text(self.request.user.text)),
                 .init("share_with_displayname", .text(self.request.user.text)),
-                .init("permissions", .integer(SharePermissions.of(place.role))),
-                .init("stime", .integer(place.item.created.milliseconds / 1_000)),
-                .init("uid_owner", .text(place.owner.text)),
-                .init("displayname_owner", .text(place.owner.text)), .init("expiration", .null),
-            ] + self.members(of: place, in: mount.item.drive, at: "/\(mount.name)"))
+                .init("permissions", .integer(SharePermissions.of(located.role))),
+                .init("stime", .integer(located.item.created.milliseconds / 1_000)),
+                .init("uid_owner", .text(located.owner.text)),
+                .init("displayname_owner", .text(located.owner.text)), .init("expiration", .null),
+            ] + self.members(of: located, in: mount.item.drive, at: "/\(mount.name)"))
     }
 
     private func members(
-        of place: LocatedItem, in drive: BucketName, at path: String
+        of located: LocatedItem, in drive: BucketName, at path: String
     ) -> [JSONValue.Member] {
-        let item = place.item
+        let item = located.item
         let number = JSONValue.integer(self.request.syncID(of: item, in: drive).number)
         let type = item.mediaType
         return [
@@ -389,8 +390,8 @@ extension OCSShareOperations {
             .init("mimetype", .text(type ?? "httpd/unix-directory")),
             .init("item_source", number), .init("file_source", number),
             .init("file_parent", .integer(item.folder.rawValue)), .init("parent", .null),
-            .init("uid_file_owner", .text(place.owner.text)),
-            .init("displayname_file_owner", .text(place.owner.text)),
+            .init("uid_file_owner", .text(located.owner.text)),
+            .init("displayname_file_owner", .text(located.owner.text)),
             .init("storage", .integer(1)), .init("mail_send", .integer(0)),
             .init("hide_download", .integer(0)), .init("note", ""), .init("has_preview", false),
             .init("can_edit", true), .init("can_delete", true),

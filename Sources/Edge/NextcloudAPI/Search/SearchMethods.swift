@@ -73,9 +73,9 @@ enum SearchMethods {
         let base = DAVPath.treePrefix(of: request.user)
         var response = MultiStatus()
         for found in try await TreeSearch(request).find(criteria, below: top) {
-            let item = found.place.item
+            let item = found.located.item
             var view = ItemView(
-                item, id: found.id, owner: found.place.owner, role: found.place.role,
+                item, id: found.id, owner: found.located.owner, role: found.located.role,
                 mount: found.mount)
             view.displayName = found.names.last?.description
             view.isFavorite = found.isFavorite
@@ -110,7 +110,7 @@ enum SearchMethods {
     private static func entry(_ found: TreeSearch.Found, _ exchange: APIExchange) -> JSONValue {
         let names = found.names.map(\.description)
         let thumbnail =
-            found.place.item.mayHaveThumbnail
+            found.located.item.mayHaveThumbnail
             ? exchange.url(of: "\(PreviewOperations.path)?fileId=\(found.id.number)") : ""
         return [
             "title": .text(names.last ?? ""),

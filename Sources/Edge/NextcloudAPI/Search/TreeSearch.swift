@@ -10,7 +10,7 @@ import WebDAV
 /// Searches a user's tree: their own drive and all mounts.
 struct TreeSearch {
     struct Found {
-        let place: LocatedItem
+        let located: LocatedItem
         let id: SyncID
         let mount: MountedItem?
         /// The path from the tree's root.
@@ -58,7 +58,7 @@ struct TreeSearch {
         if top.isTreeRoot {
             for mount in self.mounts {
                 folders.append(mount.mount.item)
-                self.add([mount.place], in: mount.mount.item.drive, to: &found)
+                self.add([mount.located], in: mount.mount.item.drive, to: &found)
             }
         }
         if criteria.condition.requiresFavorite {
@@ -78,9 +78,9 @@ struct TreeSearch {
     ) async throws {
         let condition = found.criteria.condition
         let part = condition.namePart
-        var terms = SearchTerms(part.utf8.count <= SearchTerms.maxTextBytes ? part : "")
-        (terms.order, terms.until) = (.modified, condition.modifiedBefore)
-        var search = DriveSearch(terms, for: self.request.subject, self.request.drives)
+        var options = SearchOptions(part.utf8.count <= SearchOptions.maxTextBytes ? part : "")
+        (options.order, options.until) = (.modified, condition.modifiedBefore)
+        var search = DriveSearch(options, for: self.request.subject, self.request.drives)
         search.indexingTimeout = Self.indexingTimeout
         var count = 0
         repeat {
@@ -88,7 +88,7 @@ struct TreeSearch {
             guard page.unavailable.isEmpty else {
                 throw DAVProblem(.unavailable, "\(folder.drive) can't be searched right now")
             }
-            count += self.add(page.results.map(\.place), in: folder.drive, to: &found)
+            count += self.add(page.results.map(\.located), in: folder.drive, to: &found)
             left -= page.results.count
             search.after = page.next
         } while search.after != nil && left > 0 && count < found.criteria.limit
@@ -98,23 +98,23 @@ struct TreeSearch {
         below folders: Set<DriveItem>, to found: inout SearchResults
     ) async throws {
         let items = self.favorites.sorted { ($0.drive, $0.number) < ($1.drive, $1.number) }
-        let places = try await self.request.userDrives.places(of: items)
+        let locatedItems = try await self.request.userDrives.locatedItems(of: items)
         for item in items {
-            guard let place = places[item],
-                place.ancestors.dropLast().contains(where: {
+            guard let located = locatedItems[item],
+                located.ancestors.dropLast().contains(where: {
                     folders.contains(DriveItem($0, in: item.drive))
                 })
             else { continue }
-            self.add([place], in: item.drive, to: &found)
+            self.add([located], in: item.drive, to: &found)
         }
     }
 
     /// Adds the items that match, and returns their number.
     @discardableResult
     private func add(
-        _ places: [LocatedItem], in drive: BucketName, to found: inout SearchResults
+        _ items: [LocatedItem], in drive: BucketName, to found: inout SearchResults
     ) -> Int {
-        let matches = places.compactMap { self.locate($0, in: drive) }
+        let matches = items.compactMap { self.locate($0, in: drive) }
             .filter { self.holds(found.criteria.condition, $0) }
         found.add(matches)
         return matches.count
@@ -127,32 +127,32 @@ struct TreeSearch {
         guard let item,
             let found = try await self.request.find(ItemPath(from: item.number), in: item.drive)
         else { return [] }
-        return self.locate(found.place, in: item.drive).map { [$0] } ?? []
+        return self.locate(found.located, in: item.drive).map { [$0] } ?? []
     }
 
     /// Returns an item's position in the tree, or `nil` if it isn't in the tree.
-    private func locate(_ place: LocatedItem, in drive: BucketName) -> Found? {
-        let id = self.request.syncID(of: place.item, in: drive)
-        let names = place.folders.map(\.name) + [place.item.name]
-        let isFavorite = self.favorites.contains(DriveItem(place.item.number, in: drive))
+    private func locate(_ located: LocatedItem, in drive: BucketName) -> Found? {
+        let id = self.request.syncID(of: located.item, in: drive)
+        let names = located.folders.map(\.name) + [located.item.name]
+        let isFavorite = self.favorites.contains(DriveItem(located.item.number, in: drive))
         guard drive != self.request.user.drive else {
-            return Found(place: place, id: id, mount: nil, names: names, isFavorite: isFavorite)
+            return Found(located: located, id: id, mount: nil, names: names, isFavorite: isFavorite)
         }
         for found in self.mounts where found.mount.item.drive == drive {
             // `names` starts below the topmost visible folder.
-            guard let depth = place.ancestors.firstIndex(of: found.mount.item.number) else {
+            guard let depth = located.ancestors.firstIndex(of: found.mount.item.number) else {
                 continue
             }
-            let below = place.item.number == place.top ? [] : names.dropFirst(depth)
+            let below = located.item.number == located.top ? [] : names.dropFirst(depth)
             return Found(
-                place: place, id: id, mount: found.mount, names: [found.mount.name] + below,
+                located: located, id: id, mount: found.mount, names: [found.mount.name] + below,
                 isFavorite: isFavorite)
         }
         return nil
     }
 
     private func holds(_ condition: SearchCondition, _ found: Found) -> Bool {
-        let item = found.place.item
+        let item = found.located.item
         return condition.holds(isFolder: item.isFolder) { property in
             switch property {
             case "displayname": found.names.last.map { .text($0.description) }
@@ -188,7 +188,7 @@ private struct SearchResults {
     }
 
     var all: [TreeSearch.Found] {
-        let sorted = self.found.sorted { $0.place.item.modified > $1.place.item.modified }
+        let sorted = self.found.sorted { $0.located.item.modified > $1.located.item.modified }
         var pathBytes = 0
         return Array(
             sorted.prefix(self.criteria.limit).prefix {

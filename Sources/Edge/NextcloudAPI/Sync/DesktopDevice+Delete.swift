@@ -21,10 +21,10 @@ extension DesktopDevice {
     /// next sync run.
     ///
     /// - Throws: Status 412 if the client must list the item again first.
-    func delete(_ place: LocatedItem, at target: DAVTarget) async throws {
-        let item = place.item
+    func delete(_ located: LocatedItem, at target: DAVTarget) async throws {
+        let item = located.item
         let page = try await self.notes.send(
-            reading: Array(place.ancestors.suffix(2)), below: place.ancestors,
+            reading: Array(located.ancestors.suffix(2)), below: located.ancestors,
             deadline: self.request.deadline)
         guard let run = page.run, let notes = page.items.last else { throw DAVProblem.unknownRun }
         switch SyncEvidence(run, page.items).verdict(on: ItemState(item), notes) {

@@ -38,11 +38,11 @@ struct DesktopDevice: SyncDevice {
 
     /// Starts a run in each mounted folder, and returns the ETags that differ for this device.
     private func startRuns(in mounts: [FoundMount]) async throws -> [DriveItem: String] {
-        let drives = Dictionary(grouping: mounts.filter(\.place.item.isFolder)) {
+        let drives = Dictionary(grouping: mounts.filter(\.located.item.isFolder)) {
             $0.mount.item.drive
         }
         .sorted { $0.key < $1.key }
-        .map { (notes: DeviceNotes(self.request, in: $0), folders: $1.map(\.place.item)) }
+        .map { (notes: DeviceNotes(self.request, in: $0), folders: $1.map(\.located.item)) }
         let deadline = self.request.deadline
         var etags: [DriveItem: String] = [:]
         let outcomes = await DriveAccess.concurrently(drives, limit: Self.maxConcurrency) {
@@ -53,8 +53,8 @@ struct DesktopDevice: SyncDevice {
         return etags
     }
 
-    func didTransfer(_ places: [LocatedItem]) async {
-        await self.note(places.map { .transferred(ItemState($0.item), ancestors: $0.ancestors) })
+    func didTransfer(_ items: [LocatedItem]) async {
+        await self.note(items.map { .transferred(ItemState($0.item), ancestors: $0.ancestors) })
     }
 
     func note(_ transfers: [SyncNote]) async {
@@ -76,7 +76,7 @@ struct DesktopDevice: SyncDevice {
             let above = ItemPath(from: path.start, Array(path.names.prefix(count)))
             if let folder = try await self.request.find(above, in: self.drive) {
                 try await self.notes.send(
-                    [.refused(below: folder.place.ancestors)], deadline: self.request.deadline)
+                    [.refused(below: folder.located.ancestors)], deadline: self.request.deadline)
                 return
             }
         }
@@ -87,32 +87,35 @@ struct DesktopDevice: SyncDevice {
     /// The client has deleted the folder, but it survived because it holds items that the device
     /// had not seen.
     func prepareForFile(at target: DAVTarget) async throws -> DAVTarget {
-        guard let place = target.place, place.item.isFolder, !target.path.names.isEmpty,
-            ClientQuirks(self.request.head).matches(place, by: target.path),
-            try await self.run(thatListed: place) != nil,
+        guard let located = target.located, located.item.isFolder, !target.path.names.isEmpty,
+            ClientQuirks(self.request.head).matches(located, by: target.path),
+            try await self.run(thatListed: located) != nil,
             let name = ItemName(
-                place.item.name.description.prefix(bytes: 200)
-                    + " (conflicted copy \(place.item.number))")
+                located.item.name.description.prefix(bytes: 200)
+                    + " (conflicted copy \(located.item.number))")
         else { return target }
         try await self.request.drive(self.drive)
-            .move(target.path, to: ItemPath(from: place.item.folder, [name]))
+            .move(target.path, to: ItemPath(from: located.item.folder, [name]))
         return try await self.request.target(target.path, in: self.drive)
     }
 
-    /// Changes the ETags of the folders that the client listed in this run, at or below `place`.
+    /// Changes the ETags of the folders that the client listed in this run, at or below `located`.
     ///
     /// The client writes these ETags to its journal before it downloads the new files, even if the
     /// move is refused, so after a failure it would never download them. It lists only folders that
     /// have changed, so most moves need no work here.
-    func prepareToMove(_ place: LocatedItem) async throws {
-        guard place.item.isFolder, let run = try await self.run(thatListed: place) else { return }
-        try await self.renewListedETags(from: place.item, at: place.ancestors, in: run)
+    func prepareToMove(_ located: LocatedItem) async throws {
+        guard located.item.isFolder, let run = try await self.run(thatListed: located) else {
+            return
+        }
+        try await self.renewListedETags(from: located.item, at: located.ancestors, in: run)
     }
 
     /// Returns the client's current run, or `nil` unless it has listed the folder.
-    private func run(thatListed place: LocatedItem) async throws -> SyncRun? {
+    private func run(thatListed located: LocatedItem) async throws -> SyncRun? {
         let page = try await self.notes.send(
-            reading: [place.item.number], below: place.ancestors, deadline: self.request.deadline)
+            reading: [located.item.number], below: located.ancestors,
+            deadline: self.request.deadline)
         return page.items.first?.listed == nil ? nil : page.run
     }
 

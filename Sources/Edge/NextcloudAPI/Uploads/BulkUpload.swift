@@ -120,7 +120,7 @@ struct BulkUpload {
         let existing: LocatedItem
         if let etag = part.headers["if-match"] {
             let target = try await self.request.target(place, withFolder: false)
-            guard let present = target.place, "\"\(present.item.davETag)\"" == etag else {
+            guard let present = target.located, "\"\(present.item.davETag)\"" == etag else {
                 throw DAVProblem.failed
             }
             existing = present
@@ -159,7 +159,7 @@ struct BulkUpload {
         guard let found = try await self.request.find(above, in: drive) else {
             throw DriveRefusal.noSuchItem
         }
-        return found.place
+        return found.located
     }
 
     // MARK: Storing

@@ -94,8 +94,8 @@ struct ChunkedUploads {
     }
 
     /// The declared size of the whole file in bytes, if any.
-    var statedSize: UInt64? {
-        self.request.head.headers.stated("oc-total-length").flatMap { UInt64($0) }
+    var declaredSize: UInt64? {
+        self.request.head.headers.nonEmptyText("oc-total-length").flatMap { UInt64($0) }
     }
 
     /// The file size to plan for if the client states none. rclone names its chunks by byte range.
@@ -106,15 +106,15 @@ struct ChunkedUploads {
 
     private func open(_ name: String) async throws {
         guard try await self.known(name) == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
-        let unit = ChunkPlan(for: self.statedSize ?? self.assumedSize).unit
+        let unit = ChunkPlan(for: self.declaredSize ?? self.assumedSize).unit
         var item = DriveItem(.root, in: self.request.user.drive)
         // `Destination` is only a hint here. `MOVE` reports what is wrong with it.
         if let path = try? await CopyMoveMethods.destination(self.request),
             let target = try? await self.request.target(path),
-            let place = target.place ?? target.folder, place.role >= .editor,
-            path.mount != nil || !place.item.isFolder
+            let located = target.located ?? target.folder, located.role >= .editor,
+            path.mount != nil || !located.item.isFolder
         {
-            item = DriveItem(place.item.number, in: target.drive)
+            item = DriveItem(located.item.number, in: target.drive)
         }
         _ = try await self.uploads.open(
             FileUpload.Plan(label: name, chunkBytes: unit), to: ItemPath(from: item.number),
@@ -154,8 +154,8 @@ struct ChunkedUploads {
     private func store(_ name: String, in folder: Folder) async throws {
         let sums = try ClientChecksums(self.request.head.headers)
         let body = SHA1Body(ExchangeBody(self.request.exchange), expected: sums.sha1)
-        let stated = DeclaredBody(sizeBytes: self.request.head.contentLength, md5: sums.md5)
-        let etag = try await self.put(body, stated, as: name, in: folder)
+        let declared = DeclaredBody(sizeBytes: self.request.head.contentLength, md5: sums.md5)
+        let etag = try await self.put(body, declared, as: name, in: folder)
         await self.request.respond(
             .created, extend: { $0.addChecked("ETag", "\"\(etag.text)\"") })
     }
@@ -169,7 +169,7 @@ struct ChunkedUploads {
     }
 
     private func put(
-        _ body: SHA1Body, _ stated: DeclaredBody, as name: String, in folder: Folder
+        _ body: SHA1Body, _ declared: DeclaredBody, as name: String, in folder: Folder
     ) async throws -> ObjectETag {
         guard let number = folder.plan.number(of: name) else {
             throw DAVProblem.malformed(
@@ -177,7 +177,7 @@ struct ChunkedUploads {
                     + "\(folder.plan.unit) bytes, and the file at most 10,000 times that")
         }
         return try await self.uploads.store(
-            number, of: folder.upload, label: folder.name, body, stated: stated,
+            number, of: folder.upload, label: folder.name, body, declared: declared,
             by: self.request.subject,
             on: self.request.exchange.loop, deadline: self.request.deadline)
     }

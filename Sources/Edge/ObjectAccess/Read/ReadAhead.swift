@@ -11,7 +11,8 @@ struct ReadAhead: ~Copyable {
     static let slowPart = Duration.milliseconds(250)
     /// A wait this long means that the block should have been prefetched earlier.
     static let starvation = Duration.milliseconds(1)
-    /// A wait this long means that the line is full, so more requests would only risk timeouts.
+    /// A wait this long means that the connection is full, so more requests would only risk
+    /// timeouts.
     static let congestion = Duration.seconds(2)
 
     private let initialBlocks: Int

@@ -2,7 +2,7 @@ import Catalog
 import Cryptography
 import Primitives
 
-/// The size and digests that a client stated for a body. All are verified before it is committed.
+/// The size and digests that a client declared for a body. All are verified before it is committed.
 @Memberwise package struct DeclaredBody: Equatable, Sendable {
     package var sizeBytes: UInt64?
     package var sha256: [UInt8]?
@@ -35,9 +35,9 @@ struct BodyDigests: Sendable {
     }
 
     /// - Parameter hashesBlocks: Whether the body gets block hashes, and a CRC-32 for ZIP archives.
-    init(for stated: DeclaredBody, hashesBlocks: Bool = false) {
-        self.wantsCRC32 = hashesBlocks || stated.crc32 != nil
-        self.wantsCRC32C = stated.crc32c != nil
+    init(for declared: DeclaredBody, hashesBlocks: Bool = false) {
+        self.wantsCRC32 = hashesBlocks || declared.crc32 != nil
+        self.wantsCRC32C = declared.crc32c != nil
         self.hashesBlocks = hashesBlocks
     }
 
@@ -106,19 +106,23 @@ struct BodyDigests: Sendable {
         let sizeBytes: UInt64
     }
 
-    /// Returns the digests, or throws if the body does not match `stated`.
-    func finish(_ stated: DeclaredBody) throws -> Finished {
-        if let size = stated.sizeBytes, size != self.sizeBytes { throw AccessError.bodyIncomplete }
+    /// Returns the digests, or throws if the body does not match `declared`.
+    func finish(_ declared: DeclaredBody) throws -> Finished {
+        if let size = declared.sizeBytes, size != self.sizeBytes {
+            throw AccessError.bodyIncomplete
+        }
         let (md5, sha256) = self.whole.finish()
-        if let wanted = stated.sha256, wanted != sha256 { throw AccessError.bodyMismatch(.sha256) }
-        if let wanted = stated.md5, wanted != md5 { throw AccessError.bodyMismatch(.md5) }
+        if let wanted = declared.sha256, wanted != sha256 {
+            throw AccessError.bodyMismatch(.sha256)
+        }
+        if let wanted = declared.md5, wanted != md5 { throw AccessError.bodyMismatch(.md5) }
         var checksums: [ObjectChecksum] = []
         if self.wantsCRC32 {
             let crc32 = Self.bigEndian(self.crc32)
-            guard stated.crc32 ?? crc32 == crc32 else { throw AccessError.bodyMismatch(.crc32) }
+            guard declared.crc32 ?? crc32 == crc32 else { throw AccessError.bodyMismatch(.crc32) }
             checksums.append(ObjectChecksum(algorithm: .crc32, value: crc32))
         }
-        if let wanted = stated.crc32c {
+        if let wanted = declared.crc32c {
             guard wanted == Self.bigEndian(self.crc32c) else {
                 throw AccessError.bodyMismatch(.crc32c)
             }

@@ -12,7 +12,7 @@ import Telemetry
 /// waiting, a chunk that is slow to fill also ends early.
 struct BodyIntake {
     private let writer: BodyWriter
-    private let stated: DeclaredBody
+    private let declared: DeclaredBody
     private let quotaBytes: UInt64
     private let loop: any EventLoop
     /// The number of bytes received so far.
@@ -27,9 +27,10 @@ struct BodyIntake {
     /// If a step takes longer than this to fill, the next step is only one frame.
     private static let quickFill: Duration = .seconds(1)
 
-    init(_ writer: BodyWriter, _ stated: DeclaredBody, quotaBytes: UInt64, on loop: any EventLoop) {
+    init(_ writer: BodyWriter, _ declared: DeclaredBody, quotaBytes: UInt64, on loop: any EventLoop)
+    {
         self.writer = writer
-        self.stated = stated
+        self.declared = declared
         self.quotaBytes = quotaBytes
         self.loop = loop
         self.chunkBytes = writer.settings.chunkBytes
@@ -44,8 +45,8 @@ struct BodyIntake {
         let isLast: Bool
     }
 
-    /// Reads the next chunk. Its draft is empty if the body has ended. Without a stated length, the
-    /// end may be detected only after the last chunk.
+    /// Reads the next chunk. Its draft is empty if the body has ended. Without a declared length,
+    /// the end may be detected only after the last chunk.
     ///
     /// - Parameter deadline: When to stop waiting for memory.
     mutating func nextChunk(
@@ -80,8 +81,8 @@ struct BodyIntake {
     /// Returns an upper bound on the bytes that the chunk can still take.
     private func bytesLeft(in draft: ChunkDraft) -> Int {
         let inChunk = self.chunkBytes - draft.plainBytes
-        guard let stated = self.stated.sizeBytes else { return inChunk }
-        return Int(min(UInt64(inChunk), stated - self.receivedBytes))
+        guard let declared = self.declared.sizeBytes else { return inChunk }
+        return Int(min(UInt64(inChunk), declared - self.receivedBytes))
     }
 
     /// Reads until the chunk ends, and returns whether the body has ended too.
@@ -122,14 +123,16 @@ struct BodyIntake {
         }
     }
 
-    /// Returns whether the body has reached its stated length at the end of a full chunk.
+    /// Returns whether the body has reached its declared length at the end of a full chunk.
     private func hasEnded(_ source: any BodySource) async throws -> Bool {
-        guard let stated = self.stated.sizeBytes, stated == self.receivedBytes else { return false }
+        guard let declared = self.declared.sizeBytes, declared == self.receivedBytes else {
+            return false
+        }
         try await self.expectEnd(of: source)
         return true
     }
 
-    /// Throws if the body continues past its stated length.
+    /// Throws if the body continues past its declared length.
     private func expectEnd(of source: any BodySource) async throws {
         guard try await source.next(upTo: 1).isEmpty else { throw AccessError.bodyIncomplete }
     }

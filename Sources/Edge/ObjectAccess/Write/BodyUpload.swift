@@ -11,26 +11,26 @@ import Telemetry
 struct BodyUpload {
     private let writer: BodyWriter
     private let destination: BodyDestination
-    private let stated: DeclaredBody
+    private let declared: DeclaredBody
     private let loop: any EventLoop
     private var intake: BodyIntake
     private var digests: BodyDigests
     private var chunks = StoredChunks()
     private var rows: ImplicitUpload?
-    /// The client's chunk list, or `nil` if it stated none.
-    private var statedChunks: DeclaredChunks?
+    /// The client's chunk list, or `nil` if it declared none.
+    private var declaredChunks: DeclaredChunks?
 
     init(
-        _ writer: BodyWriter, _ destination: BodyDestination, _ stated: DeclaredBody,
+        _ writer: BodyWriter, _ destination: BodyDestination, _ declared: DeclaredBody,
         on loop: any EventLoop
     ) {
         self.writer = writer
         self.destination = destination
-        self.stated = stated
+        self.declared = declared
         self.loop = loop
-        self.intake = BodyIntake(writer, stated, quotaBytes: destination.quotaBytes, on: loop)
+        self.intake = BodyIntake(writer, declared, quotaBytes: destination.quotaBytes, on: loop)
         self.digests = BodyDigests(
-            for: stated, hashesBlocks: destination.bucket.bucket.hasBlockDigests)
+            for: declared, hashesBlocks: destination.bucket.bucket.hasBlockDigests)
     }
 
     private var bucket: OpenBucket { self.destination.bucket }
@@ -42,12 +42,12 @@ struct BodyUpload {
         _ source: any BodySource, waitingUntil deadline: Instant
     ) async throws -> (WrittenBody.Content, BodyDigests.Finished) {
         if !self.destination.chunks.isEmpty {
-            self.statedChunks = try await DeclaredChunks(
+            self.declaredChunks = try await DeclaredChunks(
                 self.destination.chunks, in: self.bucket, self.writer.metadata, deadline: deadline)
         }
         let first = try await self.nextChunk(from: source, waitingUntil: deadline)
         let isSmall = first.isLast && first.plainBytes <= self.writer.settings.inlineBytes
-        let mayBeInline = self.destination.allowsInline && self.statedChunks == nil
+        let mayBeInline = self.destination.allowsInline && self.declaredChunks == nil
         if isSmall, mayBeInline || first.plainBytes == 0 {
             defer { self.writer.budget.release(first.ticket) }
             let bytes = first.draft.take().joined
@@ -72,15 +72,15 @@ struct BodyUpload {
         from source: any BodySource, waitingUntil deadline: Instant
     ) async throws -> BodyIntake.Arrived {
         self.intake.chunkBytes =
-            self.statedChunks?.remainingBytes
+            self.declaredChunks?.remainingBytes
             ?? min(self.writer.settings.chunkBytes, self.digests.bytesToEndOfBlock)
         return try await self.intake.nextChunk(from: source, waitingUntil: deadline)
     }
 
-    /// Returns the body's digests, or throws if it doesn't match what the client stated.
+    /// Returns the body's digests, or throws if it doesn't match what the client declared.
     private mutating func finish() throws -> BodyDigests.Finished {
-        guard self.statedChunks?.isComplete ?? true else { throw AccessError.bodyIncomplete }
-        return try self.digests.finish(self.stated)
+        guard self.declaredChunks?.isComplete ?? true else { throw AccessError.bodyIncomplete }
+        return try self.digests.finish(self.declared)
     }
 
     // MARK: Chunks
@@ -132,7 +132,7 @@ struct BodyUpload {
                     let next = try await self.nextChunk(
                         from: source,
                         waitingUntil: self.loop.now + self.writer.settings.intakeTimeout)
-                    // A body without a stated length may end with an empty chunk.
+                    // A body without a declared length may end with an empty chunk.
                     if next.plainBytes > 0 { waiting = next }
                 } catch { failure = failure ?? error }
             }
@@ -161,16 +161,16 @@ struct BodyUpload {
     /// chunk's reservation on failure.
     private mutating func digest(_ arrived: BodyIntake.Arrived) async throws -> Digested {
         do {
-            let stated = self.statedChunks?.arrived(arrived.plainBytes)
-            if let known = stated?.known {
-                try await self.feed(arrived, stated)
+            let declared = self.declaredChunks?.arrived(arrived.plainBytes)
+            if let known = declared?.known {
+                try await self.feed(arrived, declared)
                 self.writer.counters.chunksShared.add()
                 return .known(
                     StoredChunk(
-                        reference: known, origin: .shared, fingerprint: stated?.fingerprint,
+                        reference: known, origin: .shared, fingerprint: declared?.fingerprint,
                         since: self.loop.now))
             }
-            return .sealed(try await self.seal(arrived, stated), stated?.fingerprint)
+            return .sealed(try await self.seal(arrived, declared), declared?.fingerprint)
         } catch {
             self.writer.budget.release(arrived.ticket)
             throw error
@@ -179,7 +179,7 @@ struct BodyUpload {
 
     /// Hashes and verifies a deduplicated chunk without storing it.
     private mutating func feed(
-        _ arrived: BodyIntake.Arrived, _ stated: DeclaredChunks.Arrival?
+        _ arrived: BodyIntake.Arrived, _ declared: DeclaredChunks.Arrival?
     ) async throws {
         let (draft, before) = (arrived.draft, self.digests)
         let (digest, after) = await self.writer.environment.blocking(.compute) {
@@ -187,14 +187,14 @@ struct BodyUpload {
             let bytes = draft.take().joined
             var digests = before
             digests.update(bytes)
-            return (stated?.verify(bytes), digests)
+            return (declared?.verify(bytes), digests)
         }
-        try self.advance(on: digest, after, isStated: stated != nil)
+        try self.advance(on: digest, after, isDeclared: declared != nil)
     }
 
     /// Seals a chunk off the event loop, because that takes milliseconds.
     private mutating func seal(
-        _ arrived: BodyIntake.Arrived, _ stated: DeclaredChunks.Arrival?
+        _ arrived: BodyIntake.Arrived, _ declared: DeclaredChunks.Arrival?
     ) async throws -> SealedChunk {
         let name = self.writer.cluster.makeChunkName()
         let (draft, key, before) = (arrived.draft, self.bucket.key, self.digests)
@@ -203,24 +203,24 @@ struct BodyUpload {
             () -> (SealedChunk, SHA256Digest?, BodyDigests) in
             var plain = draft.take()
             // This copies the bytes, but only for clients that state chunk hashes.
-            let digest = stated.flatMap { $0.verify(plain.joined) }
+            let digest = declared.flatMap { $0.verify(plain.joined) }
             var digests = before
             let chunk = plain.seal(
                 name, bucketKey: key, isCompressing: isCompressing, digests: &digests)
             return (chunk, digest, digests)
         }
         self.writer.counters.bytesSaved.add(UInt64(sealed.savedBytes))
-        try self.advance(on: digest, after, isStated: stated != nil)
+        try self.advance(on: digest, after, isDeclared: declared != nil)
         return sealed
     }
 
     private mutating func advance(
-        on chunk: SHA256Digest?, _ body: BodyDigests, isStated: Bool
+        on chunk: SHA256Digest?, _ body: BodyDigests, isDeclared: Bool
     ) throws {
         self.digests = body
-        guard isStated else { return }
+        guard isDeclared else { return }
         guard let chunk else { throw AccessError.bodyMismatch(.chunk) }
-        self.statedChunks?.digest = chunk
+        self.declaredChunks?.digest = chunk
     }
 
     // MARK: Rows

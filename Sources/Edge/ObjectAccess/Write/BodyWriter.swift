@@ -50,10 +50,10 @@ package struct BodyWriter: Sendable {
 
     // MARK: Bodies
 
-    /// Throws `.bodyTooLarge` if the stated size exceeds the limit, so that the client is refused
+    /// Throws `.bodyTooLarge` if the declared size exceeds the limit, so that the client is refused
     /// before it sends the body.
-    package func checkSize(_ stated: DeclaredBody) throws {
-        if let stated = stated.sizeBytes, stated > self.settings.maxBodyBytes {
+    package func checkSize(_ declared: DeclaredBody) throws {
+        if let declared = declared.sizeBytes, declared > self.settings.maxBodyBytes {
             throw AccessError.bodyTooLarge(limitBytes: self.settings.maxBodyBytes)
         }
     }
@@ -63,10 +63,10 @@ package struct BodyWriter: Sendable {
     ///
     /// - Parameter deadline: When to stop waiting for the first memory.
     package func write(
-        _ source: any BodySource, _ stated: DeclaredBody, for destination: BodyDestination,
+        _ source: any BodySource, _ declared: DeclaredBody, for destination: BodyDestination,
         on loop: any EventLoop, deadline: Instant
     ) async throws -> WrittenBody {
-        var upload = BodyUpload(self, destination, stated, on: loop)
+        var upload = BodyUpload(self, destination, declared, on: loop)
         let (content, digests) = try await upload.run(source, waitingUntil: deadline)
         return WrittenBody(
             content: content, sizeBytes: digests.sizeBytes, sha256: digests.sha256,

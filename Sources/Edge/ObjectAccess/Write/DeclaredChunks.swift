@@ -18,19 +18,20 @@ package struct DeclaredChunk: Equatable, Sendable {
     }
 }
 
-/// Tracks an arriving body against the chunks that its client stated.
+/// Tracks an arriving body against the chunks that its client declared.
 struct DeclaredChunks: Sendable {
-    /// All or part of a stated chunk.
+    /// All or part of a declared chunk.
     struct Arrival: Sendable {
         /// The fingerprint, or `nil` if the chunk was split and so can't be deduplicated.
         let fingerprint: ChunkFingerprint?
         /// An existing chunk of the bucket with the same content.
         let known: ChunkReference?
         fileprivate let digest: SHA256Digest
-        /// The stated hash, or `nil` if more of the chunk follows.
+        /// The declared hash, or `nil` if more of the chunk follows.
         fileprivate let expected: [UInt8]?
 
-        /// Returns the digest to continue with, or `nil` if the bytes don't match the stated hash.
+        /// Returns the digest to continue with, or `nil` if the bytes don't match the declared
+        /// hash.
         func verify(_ bytes: [UInt8]) -> SHA256Digest? {
             var digest = self.digest
             bytes.withUnsafeBytes { digest.update($0) }
@@ -86,15 +87,15 @@ struct DeclaredChunks: Sendable {
 
     /// Records the arrival of at most `remainingBytes` more bytes.
     mutating func arrived(_ bytes: Int) -> Arrival {
-        let stated = self.chunks[self.index]
+        let declared = self.chunks[self.index]
         let fingerprint = self.fingerprints[self.index]
-        let isWhole = bytes == stated.sizeBytes
+        let isWhole = bytes == declared.sizeBytes
         let isEnd = bytes == self.remainingBytes
         let found = self.known[fingerprint]
         let arrival = Arrival(
             fingerprint: isWhole ? fingerprint : nil,
             known: isWhole && found.map { Int($0.plainLength) == bytes } == true ? found : nil,
-            digest: self.digest, expected: isEnd ? stated.sha256 : nil)
+            digest: self.digest, expected: isEnd ? declared.sha256 : nil)
         self.index += isEnd ? 1 : 0
         self.doneBytes = isEnd ? 0 : self.doneBytes + bytes
         return arrival

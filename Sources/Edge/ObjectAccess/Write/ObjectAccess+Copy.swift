@@ -107,8 +107,8 @@ extension ObjectStore {
         var put = PutOptions()
         put.attributes = options.attributes ?? reader.head.attributes
         put.precondition = options.precondition
-        put.stated.sizeBytes = reader.head.size
-        put.stated.sha256 = reader.head.sha256
+        put.declared.sizeBytes = reader.head.size
+        put.declared.sha256 = reader.head.sha256
         let stored = try await self.put(
             target.key, in: target.bucket, body, put, on: loop, deadline: deadline)
         return CompletedObject(
@@ -132,7 +132,7 @@ extension ObjectStore {
         reader.restrict(to: range)
         let body = ObjectBody(reader)
         var options = PutOptions()
-        options.stated.sizeBytes = UInt64(range.count)
+        options.declared.sizeBytes = UInt64(range.count)
         return try await self.putPart(
             number, of: id, of: target, body, options, on: loop, deadline: deadline)
     }

@@ -6,11 +6,11 @@ import Telemetry
 /// The attributes to store with an object, and the checks to apply to it.
 package struct PutOptions: Sendable {
     package var attributes = ObjectAttributes()
-    package var stated = DeclaredBody()
+    package var declared = DeclaredBody()
     package var precondition = ObjectPrecondition.none
-    /// The client's division of the body into chunks, with their hashes, or empty if it stated
+    /// The client's division of the body into chunks, with their hashes, or empty if it declared
     /// none. Chunks that the bucket already has are not stored again.
-    package var statedChunks: [DeclaredChunk] = []
+    package var declaredChunks: [DeclaredChunk] = []
 
     package init() {}
 }
@@ -37,12 +37,12 @@ extension ObjectAccess {
         _ key: ObjectKey, in bucket: BucketName, _ source: any BodySource,
         _ options: PutOptions, on loop: any EventLoop, deadline: Instant
     ) async throws -> StoredObject {
-        try self.bodies.checkSize(options.stated)
+        try self.bodies.checkSize(options.declared)
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let destination = BodyDestination(
-            key: key, bucket: open, attributes: options.attributes, chunks: options.statedChunks)
+            key: key, bucket: open, attributes: options.attributes, chunks: options.declaredChunks)
         let body = try await self.bodies.write(
-            source, options.stated, for: destination, on: loop, deadline: deadline)
+            source, options.declared, for: destination, on: loop, deadline: deadline)
         let stored = try await self.commit(body, options, to: key, in: open, on: loop)
         self.counters.writes.objectsPut.add()
         self.counters.writes.bytesPut.add(body.sizeBytes)

@@ -79,17 +79,17 @@ extension ObjectAccess {
     /// on enough stores and the metadata is committed.
     ///
     /// - Parameters:
-    ///   - chunks: See `PutOptions.statedChunks`.
+    ///   - chunks: See `PutOptions.declaredChunks`.
     ///   - freeBytes: The free quota, if it is known. A body that can't fit is cut off.
     ///   - didRead: Receives the body's SHA-256 once the source is used up, before the commit.
     /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
-        _ source: any BodySource, stated: DeclaredBody, chunks: [DeclaredChunk] = [],
+        _ source: any BodySource, declared: DeclaredBody, chunks: [DeclaredChunk] = [],
         freeBytes: UInt64? = nil, on loop: any EventLoop, deadline: Instant,
         didRead: ([UInt8]?) -> Void = { _ in }
     ) async throws -> StoredPart {
-        try self.bodies.checkSize(stated)
+        try self.bodies.checkSize(declared)
         // Check before reading the body, so that the client is refused immediately.
         guard
             case .open(_, let progress) = try await self.upload(
@@ -99,12 +99,12 @@ extension ObjectAccess {
         }
         // The part may replace one that the upload holds.
         let quotaBytes = min(freeBytes ?? .max, .max - progress.heldBytes) + progress.heldBytes
-        guard stated.sizeBytes ?? 0 <= quotaBytes else { throw AccessError.quotaExceeded }
+        guard declared.sizeBytes ?? 0 <= quotaBytes else { throw AccessError.quotaExceeded }
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let destination = BodyDestination(
             key: key, bucket: open, allowsInline: false, chunks: chunks, quotaBytes: quotaBytes)
         let body = try await self.bodies.write(
-            source, stated, for: destination, on: loop, deadline: deadline)
+            source, declared, for: destination, on: loop, deadline: deadline)
         didRead(body.sha256)
         func part(_ source: PartSource) -> PutPart {
             PutPart(
@@ -137,8 +137,8 @@ extension ObjectAccess {
         _ options: PutOptions, on loop: any EventLoop, deadline: Instant
     ) async throws -> StoredPart {
         try await self.putPart(
-            number, of: id, of: object.key, in: object.bucket, source, stated: options.stated,
-            chunks: options.statedChunks, on: loop, deadline: deadline)
+            number, of: id, of: object.key, in: object.bucket, source, declared: options.declared,
+            chunks: options.declaredChunks, on: loop, deadline: deadline)
     }
 
     /// Returns the time at which a part was stored, or throws the error for its refusal.

@@ -14,7 +14,7 @@ package struct StoredChunk: Sendable {
 
     var reference: ChunkReference
     let origin: Origin
-    /// The fingerprint, or `nil` if the client stated no hash.
+    /// The fingerprint, or `nil` if the client declared no hash.
     let fingerprint: ChunkFingerprint?
     /// When the chunk was sealed or found. It may stay uncommitted only for a limited time.
     let since: Instant

@@ -9,7 +9,7 @@ import Primitives
     package private(set) var attributes: ObjectAttributes = ObjectAttributes()
     /// Whether a small body may be stored inline.
     package private(set) var allowsInline: Bool = true
-    /// The chunks that the client stated, if any.
+    /// The chunks that the client declared, if any.
     package private(set) var chunks: [DeclaredChunk] = []
     /// The size beyond which the body is cut off with `.quotaExceeded`.
     package private(set) var quotaBytes: UInt64 = .max
@@ -34,7 +34,7 @@ package struct WrittenBody: Sendable {
     package let checksums: [ObjectChecksum]
     /// See `FileDetails.contentHash`. It is `nil` unless the bucket has block digests.
     package let contentHash: [UInt8]?
-    /// The deadline for the commit. The body arrives at the client's pace, so the commit gets its
+    /// The deadline for the commit. The body arrives at the client's speed, so the commit gets its
     /// own time budget.
     package let commitDeadline: Instant
 }

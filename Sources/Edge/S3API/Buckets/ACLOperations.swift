@@ -57,7 +57,7 @@ package enum ACLOperations {
 
     /// Throws if the headers grant access to anyone but the owner.
     static func check(_ headers: Headers) throws {
-        if let acl = headers.stated("x-amz-acl"), !self.privateCannedACLs.contains(acl) {
+        if let acl = headers.nonEmptyText("x-amz-acl"), !self.privateCannedACLs.contains(acl) {
             throw S3Refusal(.accessControlListNotSupported)
         }
         for index in 0..<headers.count

@@ -21,7 +21,7 @@ package enum BucketOperations {
         if request.headers.text("x-amz-bucket-object-lock-enabled")?.lowercased() == "true" {
             throw S3Refusal(.notImplemented, "Object lock is not implemented")
         }
-        if let ownership = request.headers.stated("x-amz-object-ownership"),
+        if let ownership = request.headers.nonEmptyText("x-amz-object-ownership"),
             ownership != "BucketOwnerEnforced"
         {
             throw S3Refusal(

@@ -16,7 +16,7 @@ package struct CopyRequest: Sendable {
     ///   itself unchanged.
     package init(_ headers: Headers, to target: ObjectName) throws {
         try PutRequest.refuseUnknown(headers, mayCopy: true)
-        if headers.stated("x-amz-copy-source-range") != nil {
+        if headers.nonEmptyText("x-amz-copy-source-range") != nil {
             throw S3Refusal(
                 .invalidRequest, "x-amz-copy-source-range requires UploadPartCopy")
         }

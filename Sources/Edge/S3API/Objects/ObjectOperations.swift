@@ -87,7 +87,7 @@ package enum ObjectOperations {
     ]
 
     static func delete(_ object: ObjectName, _ request: S3Request) async throws {
-        for name in self.unknownConditions where request.headers.stated(name) != nil {
+        for name in self.unknownConditions where request.headers.nonEmptyText(name) != nil {
             throw S3Refusal.notImplemented(header: name)
         }
         let precondition = try ObjectPrecondition(request.headers)

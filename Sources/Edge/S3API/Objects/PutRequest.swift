@@ -31,7 +31,7 @@ package struct PutRequest: Sendable {
         }
         switch payload {
         case .hash(let digest):
-            self.options.stated.sha256 = digest
+            self.options.declared.sha256 = digest
             self.isSignedHash = true
         case .unsigned: break
         case .signedChunks(let withTrailer):
@@ -42,7 +42,7 @@ package struct PutRequest: Sendable {
             try self.readChunked(head.headers, withTrailer: true)
         }
         if statesChecksum { try self.readChecksum(head.headers) }
-        self.options.statedChunks = try Self.statedChunks(head.headers)
+        self.options.declaredChunks = try Self.declaredChunks(head.headers)
     }
 
     /// Parses `x-holdfast-chunk-sha256: SIZE=HEX, …`, which lists the size in bytes and the SHA-256
@@ -50,7 +50,7 @@ package struct PutRequest: Sendable {
     ///
     /// The edge splits the body there, verifies each chunk, and skips those that the bucket already
     /// has.
-    package static func statedChunks(_ headers: Headers) throws -> [DeclaredChunk] {
+    package static func declaredChunks(_ headers: Headers) throws -> [DeclaredChunk] {
         guard let value = headers.joined("x-holdfast-chunk-sha256") else { return [] }
         var chunks: [DeclaredChunk] = []
         for item in value.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false) {
@@ -73,7 +73,7 @@ package struct PutRequest: Sendable {
     private mutating func readChunked(_ headers: Headers, withTrailer: Bool) throws {
         guard let text = headers.text("x-amz-decoded-content-length"), let length = UInt64(text)
         else { throw S3Refusal(.missingContentLength) }
-        self.options.stated.sizeBytes = length
+        self.options.declared.sizeBytes = length
         guard withTrailer, let trailer = headers.text("x-amz-trailer"), !trailer.isEmpty else {
             return
         }
@@ -122,13 +122,13 @@ package struct PutRequest: Sendable {
     /// otherwise to `S3RequestBody`.
     private mutating func state(_ checksum: ObjectChecksum) throws {
         switch checksum.algorithm {
-        case .crc32: self.options.stated.crc32 = checksum.value
-        case .crc32c: self.options.stated.crc32c = checksum.value
+        case .crc32: self.options.declared.crc32 = checksum.value
+        case .crc32c: self.options.declared.crc32c = checksum.value
         case .sha256:
-            if let signed = self.options.stated.sha256, signed != checksum.value {
+            if let signed = self.options.declared.sha256, signed != checksum.value {
                 throw S3Refusal(.badDigest)
             }
-            self.options.stated.sha256 = checksum.value
+            self.options.declared.sha256 = checksum.value
             self.form.verifiedElsewhere = [checksum]
         case .crc64nvme, .sha1:
             self.form.checksum = .init(algorithm: checksum.algorithm, expected: checksum.value)
@@ -142,19 +142,19 @@ package struct PutRequest: Sendable {
 
     /// Verifies a buffered body against its declared length and checksums.
     func check(_ body: [UInt8]) throws {
-        let stated = self.options.stated
-        if let size = stated.sizeBytes, size != UInt64(body.count) {
+        let declared = self.options.declared
+        if let size = declared.sizeBytes, size != UInt64(body.count) {
             throw S3Refusal(.incompleteBody)
         }
-        if let sha256 = stated.sha256, sha256 != SHA256.hash(body) {
+        if let sha256 = declared.sha256, sha256 != SHA256.hash(body) {
             throw self.wrongSHA256
         }
         let isRight =
-            (stated.md5 ?? MD5.hash(body)) == MD5.hash(body)
-            && (stated.crc32 ?? []).elementsEqual(
-                stated.crc32 == nil ? [] : BodyChecksum.of(body, .crc32))
-            && (stated.crc32c ?? []).elementsEqual(
-                stated.crc32c == nil ? [] : BodyChecksum.of(body, .crc32c))
+            (declared.md5 ?? MD5.hash(body)) == MD5.hash(body)
+            && (declared.crc32 ?? []).elementsEqual(
+                declared.crc32 == nil ? [] : BodyChecksum.of(body, .crc32))
+            && (declared.crc32c ?? []).elementsEqual(
+                declared.crc32c == nil ? [] : BodyChecksum.of(body, .crc32c))
         guard isRight else { throw S3Refusal(.badDigest) }
     }
 
@@ -169,21 +169,25 @@ package struct PutRequest: Sendable {
     ]
 
     static func refuseUnknown(_ headers: Headers, mayCopy: Bool = false) throws {
-        for name in self.unknown where headers.stated(name) != nil {
+        for name in self.unknown where headers.nonEmptyText(name) != nil {
             throw S3Refusal.notImplemented(header: name)
         }
         if !mayCopy, headers.contains("x-amz-copy-source") {
             throw S3Refusal.notImplemented(header: "x-amz-copy-source")
         }
-        if let hold = headers.stated("x-amz-object-lock-legal-hold"), hold != "OFF" {
+        if let hold = headers.nonEmptyText("x-amz-object-lock-legal-hold"), hold != "OFF" {
             throw S3Refusal.notImplemented(header: "x-amz-object-lock-legal-hold")
         }
         try ACLOperations.check(headers)
         try ObjectOperations.refuseCustomerKeys(headers)
-        if let encryption = headers.stated("x-amz-server-side-encryption"), encryption != "AES256" {
+        if let encryption = headers.nonEmptyText("x-amz-server-side-encryption"),
+            encryption != "AES256"
+        {
             throw S3Refusal(.notImplemented, "Only AES256 is implemented")
         }
-        if let storageClass = headers.stated("x-amz-storage-class"), storageClass != "STANDARD" {
+        if let storageClass = headers.nonEmptyText("x-amz-storage-class"),
+            storageClass != "STANDARD"
+        {
             throw S3Refusal(.invalidStorageClass)
         }
     }

@@ -118,8 +118,8 @@ package final class S3RequestBody: BodySource {
         try self.checkSignature(of: trailer)
         guard let wanted = self.form.checksum, let checksum = self.checksum else { return }
         let expected: [UInt8]
-        if let stated = wanted.expected {
-            expected = stated
+        if let declared = wanted.expected {
+            expected = declared
         } else {
             let name = "x-amz-checksum-\(wanted.algorithm.name)"
             guard let line = trailer.first(where: { $0.name == name }),

@@ -28,8 +28,8 @@ package struct ChosenParts: Equatable, Sendable {
             guard let part = rest.first, part.number == named.number,
                 part.etag.text == named.etag
             else { throw Self.refusal(.invalidPart, named) }
-            if let stated = named.checksum {
-                guard part.checksums.contains(stated) else {
+            if let declared = named.checksum {
+                guard part.checksums.contains(declared) else {
                     throw Self.refusal(.invalidPart, named)
                 }
             }

@@ -81,7 +81,7 @@ enum MultipartOperations {
     static func complete(_ object: ObjectName, _ request: S3Request) async throws {
         let upload = try await self.id(of: object, request)
         let precondition = try ObjectPrecondition(request.headers)
-        let stated = try DeclaredCompletion(request.headers)
+        let declared = try DeclaredCompletion(request.headers)
         // The checksum headers describe the object, not this request's body.
         let body = try await request.collectBody(
             limitBytes: CompleteDocument.limitBytes, statesChecksum: false)
@@ -90,10 +90,10 @@ enum MultipartOperations {
             upload, of: object.key, in: object.bucket, through: request.store(of: object.bucket),
             on: request.exchange.loop, deadline: request.deadline
         ) { contents in
-            try stated.check(contents.upload.checksum)
+            try declared.check(contents.upload.checksum)
             let chosen = try ChosenParts(
                 document, of: contents.parts, checksum: contents.upload.checksum)
-            try stated.check(chosen)
+            try declared.check(chosen)
             return chosen.completion(precondition)
         }
         let path = String(decoding: request.exchange.path, as: UTF8.self)
@@ -165,7 +165,7 @@ struct DeclaredCompletion {
                 (algorithm, String(decoding: headers.value(at: index), as: UTF8.self)))
         }
         self.checksums = checksums
-        self.kind = try headers.stated("x-amz-checksum-type").map { text in
+        self.kind = try headers.nonEmptyText("x-amz-checksum-type").map { text in
             guard let kind = UploadChecksum.Kind(text: text.uppercased()) else {
                 throw S3Refusal(
                     .invalidRequest, "Value for x-amz-checksum-type header is invalid")
@@ -189,11 +189,11 @@ struct DeclaredCompletion {
                 .invalidRequest,
                 "The parts have \(chosen.sizeBytes) bytes in total, not the declared \(size)")
         }
-        for stated in self.checksums {
+        for declared in self.checksums {
             // Some clients append the number of parts to a composite checksum.
-            let text = stated.text.prefix { $0 != "-" }
+            let text = declared.text.prefix { $0 != "-" }
             let value = Base64.decode(String(text))
-            let known = chosen.checksums.first { $0.algorithm == stated.algorithm }
+            let known = chosen.checksums.first { $0.algorithm == declared.algorithm }
             guard let known, known.value == value else { throw S3Refusal(.badDigest) }
         }
     }

@@ -23,7 +23,7 @@ package enum CopyMoveMethods {
     }
 
     private static func destinationPath(_ request: DAVRequest) throws -> ArraySlice<UInt8> {
-        guard let text = request.head.headers.stated("destination"),
+        guard let text = request.head.headers.nonEmptyText("destination"),
             let (host, path) = DAVPath.path(ofURL: text)
         else { throw DAVProblem.malformed("Destination must be a URL") }
         if let host, !request.exchange.isOwnHost(host) {
@@ -37,7 +37,7 @@ package enum CopyMoveMethods {
     ) async throws {
         let source = try await request.target(path, withFolder: false)
         let quirks = ClientQuirks(request.head)
-        guard let place = source.place, quirks.matches(place, by: source.path) else {
+        guard let found = source.located, quirks.matches(found, by: source.path) else {
             throw DAVProblem.notFound
         }
         if isMove, let mount = path.mount, path.isMount {
@@ -47,31 +47,31 @@ package enum CopyMoveMethods {
         }
         let destination = try await self.destination(request)
         if isMove {
-            try await request.device(in: source.drive)?.prepareToMove(place)
+            try await request.device(in: source.drive)?.prepareToMove(found)
         }
         let target = try await request.target(destination)
         let overwrites = request.overwrites ?? !(isMove && quirks.isDesktopSync)
-        let isSame = target.item?.number == place.item.number && target.drive == source.drive
+        let isSame = target.item?.number == found.item.number && target.drive == source.drive
         // A rename that changes only the case resolves to the same item.
-        let isRenamed = isSame && isMove && target.path.names.last != place.item.name
+        let isRenamed = isSame && isMove && target.path.names.last != found.item.name
         guard !isSame || isRenamed else {
             throw DAVProblem(.forbidden, "Source and destination are the same")
         }
         if !isRenamed { try quirks.checkCaseConflict(at: target) }
-        guard isRenamed || target.place == nil || overwrites else {
+        guard isRenamed || target.located == nil || overwrites else {
             throw DAVProblem(.preconditionFailed, "The destination already exists")
         }
-        guard target.place != nil || target.folder?.item.isFolder == true else {
+        guard target.located != nil || target.folder?.item.isFolder == true else {
             throw DAVProblem.noFolder
         }
-        let isInside = target.drive == source.drive && target.ancestors.contains(place.item.number)
+        let isInside = target.drive == source.drive && target.ancestors.contains(found.item.number)
         guard isSame || !isInside else { throw DAVProblem(DriveRefusal.insideItself) }
         try await request.checkConditions(source)
         var removed: Item?
         var precondition = target.precondition
-        if let replaced = target.item, !isRenamed, replaced.isFolder || place.item.isFolder {
+        if let replaced = target.item, !isRenamed, replaced.isFolder || found.item.isFolder {
             // Deleting an ancestor of the source would delete the source.
-            guard target.drive != source.drive || !place.ancestors.contains(replaced.number) else {
+            guard target.drive != source.drive || !found.ancestors.contains(replaced.number) else {
                 throw DAVProblem(.conflict, "The destination contains the source")
             }
             if isMove { try await request.drive(source.drive).checkLocks(toRemove: source.path) }
@@ -85,7 +85,7 @@ package enum CopyMoveMethods {
                 isMove
                 ? try await self.move(source, to: target, if: precondition, request)
                 : try await self.copy(
-                    source, place.item, to: target, if: precondition,
+                    source, found.item, to: target, if: precondition,
                     depth: try request.depth(default: .infinity), request)
         } catch {
             if let removed { await self.restore(removed, in: target.drive, request) }
@@ -94,7 +94,7 @@ package enum CopyMoveMethods {
             throw problem == DAVProblem(DriveRefusal.nameTaken) ? DAVProblem.failed : problem
         }
         await FileMethods.respond(
-            result, in: target.drive, isNew: target.place == nil || isRenamed, request)
+            result, in: target.drive, isNew: target.located == nil || isRenamed, request)
     }
 
     /// Restores the deleted destination after a failed copy or move.

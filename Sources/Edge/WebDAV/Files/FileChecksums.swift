@@ -33,13 +33,13 @@ package struct ClientChecksums {
     ///
     /// - Throws: `DAVProblem` if either is malformed.
     package init(_ headers: Headers) throws {
-        if let text = headers.stated("content-md5") {
+        if let text = headers.nonEmptyText("content-md5") {
             guard let digest = Base64.decode(text), digest.count == 16 else {
                 throw DAVProblem.malformed("Content-MD5 is not a valid MD5 digest")
             }
             self.md5 = digest
         }
-        for sum in (headers.stated("oc-checksum") ?? "").split(separator: " ") {
+        for sum in (headers.nonEmptyText("oc-checksum") ?? "").split(separator: " ") {
             let words = sum.split(separator: ":")
             guard words.count == 2 else {
                 throw DAVProblem.malformed("OC-Checksum must have the form SHA1:HEX")

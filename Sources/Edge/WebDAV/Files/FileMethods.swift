@@ -14,7 +14,7 @@ package enum FileMethods {
             let found = try await request.find(item, in: drive, withBytes: true)
         else { throw DAVProblem.notFound }
         let quirks = ClientQuirks(request.head)
-        guard quirks.matches(found.place, by: item) else { throw DAVProblem.notFound }
+        guard quirks.matches(found.located, by: item) else { throw DAVProblem.notFound }
         guard let file = found.item.file else {
             // The mobile apps use HEAD to test whether a folder exists, and treat any error as
             // "no".
@@ -31,7 +31,7 @@ package enum FileMethods {
             found, in: drive, for: request.subject, of: request.drives, to: request.exchange,
             modified: quirks.time(found.item.modified), etag: found.item.davETag)
         if request.head.method == .get, request.exchange.cause == nil {
-            await request.device(in: drive)?.didTransfer([found.place])
+            await request.device(in: drive)?.didTransfer([found.located])
         }
     }
 
@@ -68,7 +68,7 @@ package enum FileMethods {
         let sums = try self.describe(&upload, by: request.head)
         upload.precondition = try request.precondition(forBytesAt: target, sums)
         let stored = try await self.store(SHA1Body(source, expected: sums.sha1), upload, request)
-        await self.respond(stored, in: target.drive, isNew: target.place == nil, request)
+        await self.respond(stored, in: target.drive, isNew: target.located == nil, request)
     }
 
     package static func upload(to target: DAVTarget, _ request: DAVRequest) -> DriveAccess.Upload {
@@ -84,21 +84,22 @@ package enum FileMethods {
     static func describe(
         _ upload: inout DriveAccess.Upload, by head: RequestHead
     ) throws -> ClientChecksums {
-        if let type = head.headers.stated("content-type"), type != "application/octet-stream" {
+        if let type = head.headers.nonEmptyText("content-type"), type != "application/octet-stream"
+        {
             upload.attributes.contentType = type
         }
-        upload.stated.sizeBytes = head.contentLength
+        upload.declared.sizeBytes = head.contentLength
         // Finder uploads with chunked encoding and declares the length in this header.
-        if head.isChunked, let text = head.headers.stated("x-expected-entity-length") {
+        if head.isChunked, let text = head.headers.nonEmptyText("x-expected-entity-length") {
             guard let size = UInt64(text) else {
                 throw DAVProblem.malformed("X-Expected-Entity-Length must be a number")
             }
-            upload.stated.sizeBytes = size
+            upload.declared.sizeBytes = size
         }
         upload.details.modifiedNanoseconds = try self.modified(head.headers)
         upload.createsParents = head.headers.text("x-nc-webdav-auto-mkcol") == "1"
         let sums = try ClientChecksums(head.headers)
-        upload.stated.md5 = sums.md5
+        upload.declared.md5 = sums.md5
         return sums
     }
 
@@ -106,7 +107,7 @@ package enum FileMethods {
     ///
     /// - Throws: `DAVProblem` if it is malformed.
     package static func modified(_ headers: Headers) throws -> Int64? {
-        try self.modified(headers.stated("x-oc-mtime"))
+        try self.modified(headers.nonEmptyText("x-oc-mtime"))
     }
 
     /// Converts a time in Unix seconds to nanoseconds.
@@ -141,18 +142,18 @@ package enum FileMethods {
 
     /// Sends the response to a successful write: 201 or 204, with the item's ETag and ID.
     package static func respond(
-        _ place: LocatedItem, in drive: BucketName, isNew: Bool, _ request: DAVRequest
+        _ located: LocatedItem, in drive: BucketName, isNew: Bool, _ request: DAVRequest
     ) async {
-        await request.device(in: drive)?.didTransfer([place])
+        await request.device(in: drive)?.didTransfer([located])
         let hasTime = request.head.headers.contains("x-oc-mtime")
         await request.respond(
             isNew ? .created : .noContent,
             extend: { headers in
-                if let etag = ETag(place.item.davETag) {
+                if let etag = ETag(located.item.davETag) {
                     headers.add(etag: etag)
                     headers.addChecked("OC-ETag", etag.description)
                 }
-                headers.addChecked("OC-FileId", request.syncID(of: place.item, in: drive).text)
+                headers.addChecked("OC-FileId", request.syncID(of: located.item, in: drive).text)
                 if hasTime { headers.addChecked("X-OC-MTime", "accepted") }
             })
     }
@@ -163,23 +164,23 @@ package enum FileMethods {
         guard request.head.contentLength == 0 else {
             throw DAVProblem(.unsupportedMediaType, "MKCOL takes no body")
         }
-        let place: LocatedItem
+        let item: LocatedItem
         let target = try await request.target(path)
-        do { place = try await self.createFolder(at: target, request) } catch {
+        do { item = try await self.createFolder(at: target, request) } catch {
             guard DAVProblem(of: error) == DAVProblem(DriveRefusal.nameTaken) else { throw error }
             // After a 405, clients assume that the existing folder is the one they meant. Look
             // again, since a concurrent request may have created it.
-            let present = target.place == nil ? try await request.target(path) : target
+            let present = target.located == nil ? try await request.target(path) : target
             try ClientQuirks(request.head).checkCaseConflict(at: present)
             throw error
         }
-        await self.respond(place, in: target.drive, isNew: true, request)
+        await self.respond(item, in: target.drive, isNew: true, request)
     }
 
     private static func createFolder(
         at target: DAVTarget, _ request: DAVRequest
     ) async throws -> LocatedItem {
-        guard target.place == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
+        guard target.located == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
         guard target.folder?.item.isFolder == true else { throw DAVProblem.noFolder }
         try await request.checkConditions(target)
         return try await request.drive(target.drive).createFolder(target.path)
@@ -195,8 +196,8 @@ package enum FileMethods {
 
     private static func findAndDelete(_ request: DAVRequest, _ path: DAVPath) async throws {
         let target = try await request.target(path, withFolder: false)
-        guard let place = target.place,
-            ClientQuirks(request.head).mayDelete(place, by: target.path)
+        guard let located = target.located,
+            ClientQuirks(request.head).mayDelete(located, by: target.path)
         else { throw DAVProblem.notFound }
         try await request.checkConditions(target)
         if let mount = path.mount, path.isMount {
@@ -204,10 +205,10 @@ package enum FileMethods {
         }
         if let device = request.device(in: target.drive), !request.hasConditions {
             // The device may delete a folder in several steps.
-            if place.item.isFolder {
+            if located.item.isFolder {
                 try await request.drive(target.drive).checkLocks(toRemove: target.path)
             }
-            try await device.delete(place, at: target)
+            try await device.delete(located, at: target)
         } else {
             try await self.delete(target, if: request.precondition(of: target), request)
         }

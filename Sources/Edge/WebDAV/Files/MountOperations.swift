@@ -44,7 +44,7 @@ enum MountOperations {
 /// A mount and the current state of its item.
 package struct FoundMount: Sendable {
     package let mount: MountedItem
-    package let place: LocatedItem
+    package let located: LocatedItem
 }
 
 /// The mounts in the root of a user's tree.
@@ -78,28 +78,28 @@ package struct FoundMounts {
         let list = try await mounts.list(of: subject, bypassCache: true, deadline: deadline)
         guard list.revision.rawValue != 0 else { return }
         var found: [FoundMount] = []
-        let places = await DriveAccess.concurrently(list.items, limit: Self.maxConcurrency) {
+        let locatedItems = await DriveAccess.concurrently(list.items, limit: Self.maxConcurrency) {
             try await drives.drive($0.item.drive, for: subject, deadline: deadline)
-                .find(ItemPath(from: $0.item.number)).place
+                .find(ItemPath(from: $0.item.number)).located
         }
-        for (mount, place) in zip(list.items, places) {
+        for (mount, located) in zip(list.items, locatedItems) {
             do {
-                found.append(FoundMount(mount: mount, place: try place.get()))
+                found.append(FoundMount(mount: mount, located: try located.get()))
             } catch DriveRefusal.noSuchItem, DriveRefusal.noSuchDrive {
                 // The item was permanently deleted, or the grant was revoked or is upload-only.
             }
         }
         let marks = found.map { found in
-            "\(found.mount.item.drive):\(found.place.item.davETag):\(found.place.role)"
-                + ":\(found.place.isPresent)"
+            "\(found.mount.item.drive):\(found.located.item.davETag):\(found.located.role)"
+                + ":\(found.located.isPresent)"
         }
         let text = ["\(list.revision.rawValue)"] + marks
         self.mark = String(StableHash.of(text.joined(separator: "/").utf8), radix: 36)
         // A mount nested in another one is reachable through the outer one.
         let tops = Set(found.map(\.mount.item))
         self.present = found.filter { found in
-            let above = found.place.ancestors.dropLast()
-            return found.place.isPresent
+            let above = found.located.ancestors.dropLast()
+            return found.located.isPresent
                 && !above.contains { tops.contains(DriveItem($0, in: found.mount.item.drive)) }
         }
     }

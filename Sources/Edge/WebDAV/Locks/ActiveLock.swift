@@ -30,10 +30,10 @@ struct ActiveLock {
         xml.element("d:activelock") { xml in
             xml.element("d:locktype") { $0.element("d:write") }
             xml.element("d:lockscope") {
-                $0.element(self.lock.terms.isShared ? "d:shared" : "d:exclusive")
+                $0.element(self.lock.options.isShared ? "d:shared" : "d:exclusive")
             }
-            xml.element("d:depth", self.lock.terms.isDeep ? "infinity" : "0")
-            let owner = self.lock.terms.owner
+            xml.element("d:depth", self.lock.options.isDeep ? "infinity" : "0")
+            let owner = self.lock.options.owner
             if !owner.isEmpty { xml.element("d:owner") { $0.raw(owner) } }
             xml.element("d:timeout", "Second-\(self.remainingSeconds)")
             xml.element("d:locktoken") { $0.element("d:href", self.lock.token.uri) }

@@ -17,14 +17,14 @@ extension DAVRequest {
         _ path: ItemPath, in drive: BucketName, withFolder: Bool = true
     ) async throws -> DAVTarget {
         if let found = try await self.find(path, in: drive) {
-            return DAVTarget(drive: drive, path: path, place: found.place, folder: nil)
+            return DAVTarget(drive: drive, path: path, located: found.located, folder: nil)
         }
         var folder: LocatedItem?
         if withFolder, !path.names.isEmpty {
             let above = ItemPath(from: path.start, path.names.dropLast())
-            folder = try await self.find(above, in: drive)?.place
+            folder = try await self.find(above, in: drive)?.located
         }
-        return DAVTarget(drive: drive, path: path, place: nil, folder: folder)
+        return DAVTarget(drive: drive, path: path, located: nil, folder: folder)
     }
 
     /// Evaluates the conditional headers of RFC 9110 §13 and the `If` header. Locks are enforced by
@@ -62,10 +62,10 @@ extension DAVRequest {
 
     /// Returns the tokens of the locks that cover a target. A missing item has its folder's.
     private func lockTokens(on target: DAVTarget) async throws -> [String] {
-        var place = target.place ?? target.folder
-        if place == nil { place = try await self.target(target.path, in: target.drive).folder }
-        guard let place else { return [] }
-        return try await self.drive(target.drive).locks(of: ItemPath(from: place.item.number))
+        var located = target.located ?? target.folder
+        if located == nil { located = try await self.target(target.path, in: target.drive).folder }
+        guard let located else { return [] }
+        return try await self.drive(target.drive).locks(of: ItemPath(from: located.item.number))
             .covering.map(\.token.uri)
     }
 

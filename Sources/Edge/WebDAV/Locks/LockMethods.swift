@@ -34,10 +34,10 @@ enum LockMethods {
         }
         try ClientQuirks(request.head).checkCaseConflict(at: target)
         try await request.checkConditions(target)
-        let created = target.place == nil ? try await self.createFile(target, request) : nil
+        let created = target.located == nil ? try await self.createFile(target, request) : nil
         let token = LockToken(random: request.drives.environment.randomBytes(LockToken.sizeBytes))
-        let terms = Lock.Terms(isDeep: depth == .infinity, isShared: isShared, owner: owner)
-        let lock = try await self.submit(.new(token, terms), on: target, request)
+        let options = Lock.Options(isDeep: depth == .infinity, isShared: isShared, owner: owner)
+        let lock = try await self.submit(.new(token, options), on: target, request)
         await self.respond(
             created == nil ? .ok : .created, lock, on: target, at: path, request, isNew: true)
     }
@@ -80,7 +80,7 @@ enum LockMethods {
             throw DAVProblem.malformed(
                 "LOCK needs a body to create a lock, or an If header to refresh one")
         }
-        guard target.place != nil else { throw DAVProblem.failed }
+        guard target.located != nil else { throw DAVProblem.failed }
         let lock = try await self.submit(.refresh, on: target, request)
         await self.respond(.ok, lock, on: target, at: path, request, isNew: false)
     }
@@ -135,7 +135,7 @@ enum LockMethods {
         let granted = lock.expires + .seconds(-Int64(self.seconds(request)))
         let active = ActiveLock(
             lock, seenAt: path.base + DAVPath.escaped(names), nameCount: names.count,
-            ancestors: target.place?.ancestors ?? [], now: granted)
+            ancestors: target.located?.ancestors ?? [], now: granted)
         let body = XMLWriter.document("d:prop", prefixes: ["d": "DAV:"]) { xml in
             xml.element("d:lockdiscovery") { active.write(to: &$0) }
         }

@@ -59,11 +59,11 @@ struct Listing {
     mutating func add(to response: inout MultiStatus) async throws {
         let isFirst = self.after == nil
         let page = try await self.page()
-        let (place, children, hasMore) = (page.place, page.children, page.hasMore)
+        let (located, children, hasMore) = (page.located, page.children, page.hasMore)
         try await self.note(
             isFirst
                 ? ListedPage(
-                    children: children, folder: place, isSyncRoot: self.isSyncRoot,
+                    children: children, folder: located, isSyncRoot: self.isSyncRoot,
                     mounts: self.mounts.present) : ListedPage(children: children))
         if isFirst { try await self.describeTop(page, &response) }
         for child in children {
@@ -74,21 +74,22 @@ struct Listing {
                     Refusal(.unavailable, cause: "an item has the same name as a mounted share"))
             }
             self.describe(
-                child, in: place, at: self.path(of: child, named: child.name),
+                child, in: located, at: self.path(of: child, named: child.name),
                 as: page.role(child), locks: page.locks(child), &response)
         }
         self.after = children.last?.name.key
         self.isAtEnd = !hasMore
-        if hasMore, self.begun == nil { self.begun = place.item.change }
+        if hasMore, self.begun == nil { self.begun = located.item.change }
         guard let begun else { return }
         if self.listed.count < Self.maxRememberedItems {
             self.listed.formUnion(children.map(\.number))
         }
-        if self.isAtEnd, begun != place.item.change {
-            let missed = try await self.missed(since: begun, in: place)
+        if self.isAtEnd, begun != located.item.change {
+            let missed = try await self.missed(since: begun, in: located)
             try await self.note(ListedPage(children: missed))
             for item in missed {
-                self.describe(item, in: place, at: self.path(of: item, named: item.name), &response)
+                self.describe(
+                    item, in: located, at: self.path(of: item, named: item.name), &response)
             }
         }
     }
@@ -96,7 +97,7 @@ struct Listing {
     /// Returns the items that moved to an already listed position during the listing. A client
     /// would delete its copy of a missing item.
     private mutating func missed(
-        since change: VersionID, in place: LocatedItem
+        since change: VersionID, in located: LocatedItem
     ) async throws -> [Item] {
         var missed: [Item] = []
         var start: [ChangePosition] = []
@@ -113,7 +114,7 @@ struct Listing {
                     Refusal(.unavailable, cause: "the folder changed too much during the listing"))
             }
             for case .item(let item) in changes.entries
-            where item.folder == place.item.number && item.isPresent
+            where item.folder == located.item.number && item.isPresent
                 && self.listed.insert(item.number).inserted
             { missed.append(item) }
             start = changes.next
@@ -123,18 +124,18 @@ struct Listing {
 
     /// Adds the folder itself and its mounts.
     private func describeTop(_ page: Page, _ response: inout MultiStatus) async throws {
-        let place = page.place
-        let isOpen = place.item.isFolder && !self.href.hasByteSuffix("/")
+        let located = page.located
+        let isOpen = located.item.isFolder && !self.href.hasByteSuffix("/")
         var driveCreated: Timestamp?
         if self.wanted.includesFingerprint {
             driveCreated = try await self.request.drive(self.drive).open().bucket.created
         }
         self.describe(
-            place.item, in: place, at: isOpen ? self.href + "/" : self.href,
-            locks: page.locks(place.item), driveCreated: driveCreated, &response)
+            located.item, in: located, at: isOpen ? self.href + "/" : self.href,
+            locks: page.locks(located.item), driveCreated: driveCreated, &response)
         guard self.hasChildren else { return }
         for found in self.mounts.present {
-            let (mount, item) = (found.mount, found.place.item)
+            let (mount, item) = (found.mount, found.located.item)
             var listing = Listing(
                 drive: mount.item.drive, folder: ItemPath(from: mount.item.number),
                 href: self.path(of: item, named: mount.name), wanted: self.wanted,
@@ -149,7 +150,7 @@ struct Listing {
                     in: mount.item.drive, self.request)
             }
             let locks = self.wanted.needsLocks ? try await listing.page().locks(item) : []
-            listing.describe(item, in: found.place, at: listing.href, locks: locks, &response)
+            listing.describe(item, in: found.located, at: listing.href, locks: locks, &response)
         }
     }
 
@@ -166,7 +167,7 @@ struct Listing {
     }
 
     private struct Page {
-        let place: LocatedItem
+        let located: LocatedItem
         var children: [Item] = []
         var hasMore = false
         /// Returns the user's role on a child.
@@ -178,9 +179,9 @@ struct Listing {
     private func page() async throws -> Page {
         guard self.hasChildren || self.wanted.needsLocks else {
             guard let found = try await self.request.find(self.folder, in: self.drive),
-                self.quirks.matches(found.place, by: self.folder)
+                self.quirks.matches(found.located, by: self.folder)
             else { throw DAVProblem.notFound }
-            return Page(place: found.place, role: { _ in found.role })
+            return Page(located: found.located, role: { _ in found.role })
         }
         let page = try await self.request.drive(self.drive)
             .page(of: self.folder, after: self.after, limit: self.hasChildren ? Self.pageItems : 0)
@@ -188,22 +189,22 @@ struct Listing {
             throw DAVProblem.notFound
         }
         return Page(
-            place: page.folder, children: page.children.items, hasMore: page.children.hasMore,
+            located: page.folder, children: page.children.items, hasMore: page.children.hasMore,
             role: page.role(on:), locks: page.locks(at: self.request.drives.clusterTime))
     }
 
     private func describe(
-        _ item: Item, in place: LocatedItem, at href: String, as role: DriveRole? = nil,
+        _ item: Item, in located: LocatedItem, at href: String, as role: DriveRole? = nil,
         locks: [Lock] = [], driveCreated: Timestamp? = nil, _ response: inout MultiStatus
     ) {
-        let isSelf = item.number == place.item.number
+        let isSelf = item.number == located.item.number
         var view = ItemView(
-            item, id: self.request.syncID(of: item, in: self.drive), owner: place.owner,
-            role: role ?? place.role, mount: self.mount)
+            item, id: self.request.syncID(of: item, in: self.drive), owner: located.owner,
+            role: role ?? located.role, mount: self.mount)
         view.locks = locks.map { lock in
             ActiveLock(
                 lock, seenAt: href, nameCount: self.folder.names.count + (isSelf ? 0 : 1),
-                ancestors: place.ancestors + (isSelf ? [] : [item.number]),
+                ancestors: located.ancestors + (isSelf ? [] : [item.number]),
                 now: self.request.drives.clusterTime)
         }
         view.driveCreated = driveCreated

@@ -88,9 +88,10 @@ enum PropertyMethods {
     static func patch(_ request: DAVRequest, _ path: DAVPath) async throws {
         let patches = try self.patches(try await request.document())
         let target = try await request.target(path, withFolder: false)
-        guard let place = target.place, ClientQuirks(request.head).matches(place, by: target.path)
+        guard let located = target.located,
+            ClientQuirks(request.head).matches(located, by: target.path)
         else { throw DAVProblem.notFound }
-        let item = place.item
+        let item = located.item
         try await request.checkConditions(target)
         let before = EditableProperties(of: item)
         var description = before

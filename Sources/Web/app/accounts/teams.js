@@ -8,7 +8,9 @@ import {RoleList} from "../components/role-list.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import {roles} from "../core/roles.js";
-import {bytesOf, commandHint, describeUsage, heirField, nameHint, nameRules, quotaField, setQuota} from "./users.js";
+import {
+    bytesOf, commandHint, describeUsage, newOwnerField, nameHint, nameRules, quotaField, setQuota,
+} from "./users.js";
 
 /** @returns the new team's name, or null */
 export function create() {
@@ -87,16 +89,16 @@ export async function changeDrives(team) {
     await opened.finished;
 }
 
-/** @param heirs the users and teams who can receive the files */
-export async function remove(team, heirs) {
+/** @param newOwners the users and teams who can receive the files */
+export async function remove(team, newOwners) {
     await showFormDialog({
         title: `Permanently delete the team ${team.name}?`, action: "Delete", kind: "primary danger",
         content: [
             element("p", {}, "Members will lose access to items shared with the team. This can’t be undone."),
-            heirField("Transfer files to", heirs),
+            newOwnerField("Transfer files to", newOwners),
         ],
-        save: async ({heir}) => {
-            await removeTeam(team, heir);
+        save: async ({newOwner}) => {
+            await removeTeam(team, newOwner);
             toast(`Deleted the team ${team.name}`);
             return true;
         },

@@ -164,10 +164,10 @@ export async function change(user, changes, outcome, question = null) {
 }
 
 /** The field that selects who receives the files of a deleted user or team. */
-export function heirField(label, names) {
-    const heirs = names.map(name => ({key: name, title: name}));
-    const others = [{key: "", title: "Select…"}, ...heirs, {key: "nobody", title: "Don’t transfer: delete all files"}];
-    return labelled(label, select(others, "", {name: "heir", required: true}));
+export function newOwnerField(label, names) {
+    const owners = names.map(name => ({key: name, title: name}));
+    const others = [{key: "", title: "Select…"}, ...owners, {key: "nobody", title: "Don’t transfer: delete all files"}];
+    return labelled(label, select(others, "", {name: "newOwner", required: true}));
 }
 
 /** @param others the users who can receive the drive */
@@ -176,12 +176,12 @@ export async function remove(user, others) {
         title: `Permanently delete ${user.username}?`, action: "Delete", kind: "primary danger",
         content: [
             element("p", {}, "The username can’t be reused. This can’t be undone."),
-            heirField("Transfer files to", others.map(({username}) => username)),
+            newOwnerField("Transfer files to", others.map(({username}) => username)),
         ],
-        save: async ({heir}) => {
-            await removeUser(user, heir);
-            toast(heir === "nobody" ? `Deleted ${user.username} and their files`
-                : `Deleted ${user.username}. ${heir} can find the files in “Shared with me”`);
+        save: async ({newOwner}) => {
+            await removeUser(user, newOwner);
+            toast(newOwner === "nobody" ? `Deleted ${user.username} and their files`
+                : `Deleted ${user.username}. ${newOwner} can find the files in “Shared with me”`);
             return true;
         },
     });

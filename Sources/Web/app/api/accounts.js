@@ -20,9 +20,9 @@ export function invite({username}) {
     return send("POST", `users/${username}/invitation`);
 }
 
-/** @param heir the user who receives the drive, or `nobody` to delete it */
-export function removeUser({username}, heir) {
-    return send("DELETE", `users/${username}`, {query: {heir}});
+/** @param newOwner the user who receives the drive, or `nobody` to delete it */
+export function removeUser({username}, newOwner) {
+    return send("DELETE", `users/${username}`, {query: {new_owner: newOwner}});
 }
 
 export function resetTwoFactor({username}) {

@@ -20,9 +20,9 @@ export function createDrive({name: team}, name) {
     return send("POST", `teams/${team}/drives`, {body: {name}});
 }
 
-/** @param heir who receives the team's files, or `nobody` to delete them */
-export function removeTeam({name}, heir) {
-    return send("DELETE", `teams/${name}`, {query: {heir}});
+/** @param newOwner who receives the team's files, or `nobody` to delete them */
+export function removeTeam({name}, newOwner) {
+    return send("DELETE", `teams/${name}`, {query: {new_owner: newOwner}});
 }
 
 /** Adds a member or changes their role. */

@@ -6,7 +6,7 @@ import socket
 import threading
 
 
-class WeakLine:
+class FlakyNetwork:
     """Listens at `address` and forwards to `server` (`host:port`). Use it in a `with` statement.
 
     After `limit_bytes` from clients, uploads stall until `cut` or `restore`. Small requests still pass.

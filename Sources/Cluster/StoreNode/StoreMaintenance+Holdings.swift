@@ -13,7 +13,7 @@ import Telemetry
 /// until a read fails. The store therefore checks soon after each start, and then daily.
 ///
 /// A false alarm is harmless: the group asks the store to verify its copy, which succeeds.
-extension Janitor {
+extension StoreMaintenance {
     /// Whether the groups have been told of every chunk that was missing at the start.
     package var hasCheckedHoldings: Bool { self.counters.holdingsChecks.value > 0 }
 
@@ -56,7 +56,7 @@ extension Janitor {
             }
         }
         repeat {
-            do throws(JanitorError) {
+            do throws(MaintenanceError) {
                 let list = ListHoldings(
                     node: self.node, after: after, limit: self.settings.rowsPerHoldingsStep)
                 let page = try await self.query(HoldingsQuery(list), in: group, .leaderLocal)
@@ -80,7 +80,7 @@ extension Janitor {
         return false
     }
 
-    private func missing(among chunks: [ChunkKey]) async throws(JanitorError) -> [ChunkKey] {
+    private func missing(among chunks: [ChunkKey]) async throws(MaintenanceError) -> [ChunkKey] {
         do throws(ChunkStoreError) {
             let missing = try await self.store.missing(among: chunks.map(\.name))
             return chunks.filter { missing.contains($0.name) }
@@ -88,7 +88,7 @@ extension Janitor {
     }
 
     /// Reports that this store's copy of a chunk is corrupt or missing.
-    func reportBadCopy(_ chunk: ChunkKey) async throws(JanitorError) {
+    func reportBadCopy(_ chunk: ChunkKey) async throws(MaintenanceError) {
         do throws(ClusterError) {
             _ = try await self.cluster.submitWithoutSession(
                 ReportBadCopy(chunk: chunk, node: self.node), deadline: self.deadline)

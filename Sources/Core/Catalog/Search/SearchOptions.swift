@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// What a search looks for, and how it sorts the results.
-@Wire package struct SearchTerms: WireMessage, Equatable {
+@Wire package struct SearchOptions: WireMessage, Equatable {
     /// The sort order, which also selects the date that `from` and `until` apply to.
     package enum Order: UInt8, CaseIterable, WireMessage {
         /// The best matching names first, and then like `modified`.
@@ -32,7 +32,7 @@ import Wire
 package enum ItemType: UInt8, CaseIterable, WireMessage {
     case folder, image, video, audio, pdf, document, spreadsheet, presentation, archive, other
 
-    /// Classifies a file by its extension, or else by the media type that its uploader stated.
+    /// Classifies a file by its extension, or else by the media type that its uploader declared.
     init(of item: Item) {
         guard let file = item.file else {
             self = .folder
@@ -40,10 +40,10 @@ package enum ItemType: UInt8, CaseIterable, WireMessage {
         }
         let name = item.name.key
         let suffix = name.lastIndex(of: UInt8(ascii: ".")).map { name[($0 + 1)...] } ?? []
-        let stated = file.head.attributes.contentType ?? ""
+        let declared = file.head.attributes.contentType ?? ""
         self =
             Self.byExtension[String(decoding: suffix, as: UTF8.self)]
-            ?? Self.byMediaType.first { stated.utf8.starts(with: $0.prefix.utf8) }?.type ?? .other
+            ?? Self.byMediaType.first { declared.utf8.starts(with: $0.prefix.utf8) }?.type ?? .other
     }
 
     private static let byMediaType: [(prefix: String, type: ItemType)] = [

@@ -1,19 +1,19 @@
 import Primitives
 
-/// How to divide a transfer into requests on the line as it was last measured.
-@Memberwise package struct Pace: Equatable, Sendable {
+/// How to divide a transfer into requests on the connection as it was last measured.
+@Memberwise package struct TransferLimits: Equatable, Sendable {
     /// The size of a request's or response's body, from 64 KiB to 16 MiB.
     package var requestBytes: Int
     /// The number of concurrent requests, from 1 to 16.
     package var requestsInFlight: Int
 }
 
-/// Estimates the speed of the line and of the compressor from completed work, and derives whether
-/// to compress, and the `Pace`. It performs no I/O.
+/// Estimates the speed of the connection and of the compressor from completed work, and derives
+/// whether to compress, and the `TransferLimits`. It performs no I/O.
 ///
 /// Only the time that a body spends waiting for the network counts. Otherwise a busy edge would
-/// look like a slow line, and compression would make it busier.
-package struct LineEstimator: Sendable {
+/// look like a slow connection, and compression would make it busier.
+package struct NetworkEstimator: Sendable {
     package enum Direction: Int, CaseIterable, Sendable {
         case upload
         case download
@@ -27,10 +27,10 @@ package struct LineEstimator: Sendable {
     }
 
     /// What is known about one direction.
-    private struct Link {
+    private struct Flow {
         var limitBytesPerSecond = Double.infinity
         var transferCount = 0
-        /// The seconds that a transfer would have had the line to itself, had it always been
+        /// The seconds that a transfer would have had the connection to itself, had it always been
         /// running and had all transfers shared it equally.
         var share = 0.0
         var shareUpdated = Instant(nanoseconds: 0)
@@ -56,10 +56,11 @@ package struct LineEstimator: Sendable {
     private static let typicalRatio = 1.0 / 3
     private static let typicalCompressorSecondsPerByte = 1 / 300e6
     /// The assumed speed without a measurement: 100 Mbit/s. Compressing needlessly costs far less
-    /// than not compressing on a slow line.
+    /// than not compressing on a slow connection.
     private static let assumedBytesPerSecond = 12.5e6
     private static let assumedRequestBytes = 4 << 20
-    /// Smaller bodies can arrive in one burst on any line, so they count only if they were slow.
+    /// Smaller bodies can arrive in one burst on any connection, so they count only if they were
+    /// slow.
     private static let minSampleBytes: UInt64 = 128 << 10
     private static let minSlowSampleSeconds = 0.25
     /// How long measurements are valid, and how long an exact one overrules the others.
@@ -67,31 +68,31 @@ package struct LineEstimator: Sendable {
     private static let exactSampleLifetime: Duration = .seconds(10)
 
     private static let requestSizes = 64 << 10...16 << 20
-    /// How long a request should occupy the whole line.
+    /// How long a request should occupy the whole connection.
     private static let requestSeconds = 1.0
     private static let requestCounts = 1...16
     /// The requests that keep a nearby edge busy. A connection's throughput falls with the
     /// round-trip time, so there is one more for each `roundTripPerRequest`.
     private static let nearbyRequests = 4
     private static let roundTripPerRequest: Duration = .milliseconds(25)
-    /// The share of the line below which a request isn't worth adding.
+    /// The share of the connection below which a request isn't worth adding.
     private static let minBytesPerSecondPerRequest = 32_768.0
     private static let maxHalvings = 8
-    /// A transfer of this size undoes one halving. Even the smallest pace allows it.
+    /// A transfer of this size undoes one halving. Even the lowest limits allow it.
     private static let minRecoveryBytes: UInt64 = 8 << 10
 
     /// One element per direction.
-    private var links = [Link(), Link()]
+    private var flows = [Flow(), Flow()]
     /// The time of level 1.
     private var compressorSecondsPerByte = Self.typicalCompressorSecondsPerByte
     private var minRoundTrip: Duration?
-    /// How often the pace is halved because transfers have failed.
+    /// How often the limits are halved because transfers have failed.
     private var halvings = 0
 
-    /// Creates an estimator for a line with these bandwidth limits, or `nil` for none.
+    /// Creates an estimator for a connection with these bandwidth limits, or `nil` for none.
     package init(maxUploadBytesPerSecond: UInt64? = nil, maxDownloadBytesPerSecond: UInt64? = nil) {
         for (index, limit) in [maxUploadBytesPerSecond, maxDownloadBytesPerSecond].enumerated() {
-            if let limit { self.links[index].limitBytesPerSecond = Double(limit) }
+            if let limit { self.flows[index].limitBytesPerSecond = Double(limit) }
         }
     }
 
@@ -99,10 +100,10 @@ package struct LineEstimator: Sendable {
 
     /// Records the start of a transfer, which must be passed to `ended` or `failed` once.
     package mutating func began(_ direction: Direction, at now: Instant) -> Transfer {
-        self.links[direction.rawValue].advance(to: now)
-        self.links[direction.rawValue].transferCount += 1
+        self.flows[direction.rawValue].advance(to: now)
+        self.flows[direction.rawValue].transferCount += 1
         return Transfer(
-            direction: direction, began: now, shareAtStart: self.links[direction.rawValue].share)
+            direction: direction, began: now, shareAtStart: self.flows[direction.rawValue].share)
     }
 
     /// Records the end of a transfer.
@@ -119,37 +120,38 @@ package struct LineEstimator: Sendable {
         let latency = transfer.direction == .upload ? self.minRoundTrip ?? .zero : .zero
         let seconds = max((waited - latency) / .seconds(1), 0) * fraction
         // A request of the advised size always counts, or a low estimate could never rise again.
-        let advised = UInt64(self.pace(for: [transfer.direction], at: now).requestBytes)
+        let advised = UInt64(self.transferLimits(for: [transfer.direction], at: now).requestBytes)
         guard
             bytes >= min(Self.minSampleBytes, advised / 2)
                 || (bytes > 0 && seconds >= Self.minSlowSampleSeconds)
         else { return }
-        var link = self.links[transfer.direction.rawValue]
+        var flow = self.flows[transfer.direction.rawValue]
         if isExact {
-            link.lastExactSample = now
-        } else if let last = link.lastExactSample, now - last < Self.exactSampleLifetime {
+            flow.lastExactSample = now
+        } else if let last = flow.lastExactSample, now - last < Self.exactSampleLifetime {
             return
         }
-        let weight = link.lastSample.map { now - $0 < Self.sampleLifetime } == true ? 0.5 : 0
-        link.bytes = link.bytes * weight + Double(bytes)
-        link.seconds = link.seconds * weight + seconds
-        link.lastSample = now
-        self.links[transfer.direction.rawValue] = link
+        let weight = flow.lastSample.map { now - $0 < Self.sampleLifetime } == true ? 0.5 : 0
+        flow.bytes = flow.bytes * weight + Double(bytes)
+        flow.seconds = flow.seconds * weight + seconds
+        flow.lastSample = now
+        self.flows[transfer.direction.rawValue] = flow
     }
 
-    /// Records that a transfer broke off. Smaller requests lose less on a line that does that.
+    /// Records that a transfer broke off. Smaller requests lose less on a connection that does
+    /// that.
     package mutating func failed(_ transfer: Transfer, at now: Instant) {
         _ = self.remove(transfer, at: now)
         self.halvings = min(self.halvings + 1, Self.maxHalvings)
     }
 
-    /// Returns the fraction of the line that the transfer has had.
+    /// Returns the fraction of the connection that the transfer has had.
     private mutating func remove(_ transfer: Transfer, at now: Instant) -> Double {
         let index = transfer.direction.rawValue
-        self.links[index].advance(to: now)
-        self.links[index].transferCount -= 1
+        self.flows[index].advance(to: now)
+        self.flows[index].transferCount -= 1
         let elapsed = (now - transfer.began) / .seconds(1)
-        return elapsed > 0 ? (self.links[index].share - transfer.shareAtStart) / elapsed : 1
+        return elapsed > 0 ? (self.flows[index].share - transfer.shareAtStart) / elapsed : 1
     }
 
     /// Records how long a small request waited for its response, which bounds the round-trip time.
@@ -174,31 +176,33 @@ package struct LineEstimator: Sendable {
     /// Returns the zstd level with which a compressible body arrives soonest, or `nil` if it
     /// arrives soonest uncompressed.
     package func level(for direction: Direction, at now: Instant) -> Int? {
-        let link = self.links[direction.rawValue]
-        let rate = self.measuredBytesPerSecond(of: link, at: now) ?? Self.assumedBytesPerSecond
-        let lineSeconds = 1 / min(rate, link.limitBytesPerSecond)
-        var best: (level: Int?, seconds: Double) = (nil, lineSeconds)
+        let flow = self.flows[direction.rawValue]
+        let rate = self.measuredBytesPerSecond(of: flow, at: now) ?? Self.assumedBytesPerSecond
+        let networkSeconds = 1 / min(rate, flow.limitBytesPerSecond)
+        var best: (level: Int?, seconds: Double) = (nil, networkSeconds)
         for row in Self.levels {
             // Decoding and copying take up to as long as level 1.
             let seconds =
                 (row.time + 1) * self.compressorSecondsPerByte
-                + row.size * Self.typicalRatio * lineSeconds
+                + row.size * Self.typicalRatio * networkSeconds
             if seconds < best.seconds { best = (row.level, seconds) }
         }
         return best.level
     }
 
-    /// Returns the pace for the slowest of `directions`.
-    package func pace(for directions: [Direction] = Direction.allCases, at now: Instant) -> Pace {
-        let links = directions.map { self.links[$0.rawValue] }
-        let measured = links.compactMap { self.measuredBytesPerSecond(of: $0, at: now) }.min()
-        let limit = links.map(\.limitBytesPerSecond).min() ?? .infinity
+    /// Returns the transfer limits for the slowest of `directions`.
+    package func transferLimits(for directions: [Direction] = Direction.allCases, at now: Instant)
+        -> TransferLimits
+    {
+        let flows = directions.map { self.flows[$0.rawValue] }
+        let measured = flows.compactMap { self.measuredBytesPerSecond(of: $0, at: now) }.min()
+        let limit = flows.map(\.limitBytesPerSecond).min() ?? .infinity
         let rate = min(measured ?? Double(Self.assumedRequestBytes) / Self.requestSeconds, limit)
         let bytes = Int(min(rate * Self.requestSeconds, Double(Self.requestSizes.upperBound)))
         let useful =
             Self.nearbyRequests + Int((self.minRoundTrip ?? .zero) / Self.roundTripPerRequest)
         let count = Int(min(rate / Self.minBytesPerSecondPerRequest, Double(useful)))
-        return Pace(
+        return TransferLimits(
             requestBytes: max(bytes >> self.halvings, Self.requestSizes.lowerBound),
             requestsInFlight: min(
                 max(count >> (self.halvings / 2), Self.requestCounts.lowerBound),
@@ -206,8 +210,8 @@ package struct LineEstimator: Sendable {
     }
 
     /// Returns the recent speed, which is infinite if nothing had to wait.
-    private func measuredBytesPerSecond(of link: Link, at now: Instant) -> Double? {
-        guard let last = link.lastSample, now - last < Self.sampleLifetime else { return nil }
-        return link.bytes / link.seconds
+    private func measuredBytesPerSecond(of flow: Flow, at now: Instant) -> Double? {
+        guard let last = flow.lastSample, now - last < Self.sampleLifetime else { return nil }
+        return flow.bytes / flow.seconds
     }
 }

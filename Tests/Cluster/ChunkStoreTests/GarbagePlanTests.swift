@@ -3,15 +3,15 @@ import Primitives
 import StoreNode
 import Testing
 
-struct JanitorPlanTests {
+struct GarbagePlanTests {
     private static let holders = [NodeID(1), NodeID(2), NodeID(3)]
     private static let since = ChunkLifecycle.Unreferenced(
         index: LogIndex(1), time: Timestamp(milliseconds: 1))
 
     private func finding(
         _ state: ChunkState, on node: UInt32, age: Duration = .seconds(1_000), down: [UInt32] = []
-    ) -> JanitorPlan.Finding {
-        JanitorPlan.finding(
+    ) -> GarbagePlan.Finding {
+        GarbagePlan.finding(
             state, on: NodeID(node), age: age, orphanGrace: .seconds(100),
             isLive: { !down.contains($0.rawValue) })
     }
@@ -24,7 +24,7 @@ struct JanitorPlanTests {
     }
 
     /// A chunk's lifecycle, and the findings for a listed and an unlisted copy.
-    private typealias Case = (ChunkLifecycle, JanitorPlan.Finding, JanitorPlan.Finding)
+    private typealias Case = (ChunkLifecycle, GarbagePlan.Finding, GarbagePlan.Finding)
 
     private static let cases: [Case] = [
         (.referenced(1), .expected, .orphaned),
@@ -37,7 +37,7 @@ struct JanitorPlanTests {
 
     @Test(arguments: Self.cases)
     func `a finding depends on the chunk's lifecycle and on which nodes its row lists`(
-        lifecycle: ChunkLifecycle, named: JanitorPlan.Finding, other: JanitorPlan.Finding
+        lifecycle: ChunkLifecycle, named: GarbagePlan.Finding, other: GarbagePlan.Finding
     ) {
         #expect(self.finding(self.present(lifecycle), on: 1) == named)
         #expect(self.finding(self.present(lifecycle), on: 9) == other)

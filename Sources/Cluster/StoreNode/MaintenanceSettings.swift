@@ -1,8 +1,8 @@
 import Primitives
 import Telemetry
 
-/// The configuration of a store's `Janitor`. The pull, scan and holdings periods vary by 25%.
-package struct JanitorSettings: Sendable, Equatable {
+/// The configuration of `StoreMaintenance`. The pull, scan and holdings periods vary by 25%.
+package struct MaintenanceSettings: Sendable, Equatable {
     /// The time between polls for deletions and pending copies.
     package var pullPeriod: Duration = .seconds(5)
     /// The time until the next poll after one that found nothing, as most do.
@@ -46,8 +46,8 @@ package struct JanitorSettings: Sendable, Equatable {
     package init() {}
 }
 
-/// The janitor's metrics.
-package struct JanitorCounters: Sendable {
+/// The metrics of garbage collection, repair and scrubs.
+package struct MaintenanceCounters: Sendable {
     package let deleted: Counter
     package let marked: Counter
     package let copiesVerified: Counter
@@ -63,10 +63,10 @@ package struct JanitorCounters: Sendable {
 
     package init(_ registry: MetricsRegistry) {
         self.deleted = registry.counter(
-            "holdfast_janitor_chunks_deleted_total",
+            "holdfast_gc_chunks_deleted_total",
             help: "Chunks deleted on their group's instruction.")
         self.marked = registry.counter(
-            "holdfast_janitor_chunks_marked_total",
+            "holdfast_gc_chunks_marked_total",
             help: "Orphaned copies reported to their groups.")
         self.copiesVerified = registry.counter(
             "holdfast_repair_copies_verified_total",
@@ -77,22 +77,23 @@ package struct JanitorCounters: Sendable {
         self.bytesCopied = registry.counter(
             "holdfast_repair_copied_bytes_total", help: "Total size of the copies created.")
         self.scans = registry.counter(
-            "holdfast_janitor_scans_total", help: "Completed scans of this store's chunks.")
+            "holdfast_gc_scans_total", help: "Completed scans of this store's chunks.")
         self.scrubbed = registry.counter(
             "holdfast_scrub_chunks_total", help: "Chunks read by the scrubber.")
         self.corrupt = registry.counter(
             "holdfast_scrub_bad_chunks_total",
             help: "Corrupt or unreadable chunks found by the scrubber.")
         self.lost = registry.counter(
-            "holdfast_janitor_lost_chunks_total",
+            "holdfast_store_lost_chunks_total",
             help: "Chunks that this store should have held but did not.")
         self.holdingsChecks = registry.counter(
-            "holdfast_janitor_holdings_checks_total",
+            "holdfast_store_holdings_checks_total",
             help: "Completed checks for chunks that this store has lost.")
         self.errors = registry.counter(
-            "holdfast_janitor_errors_total", help: "Janitor steps that failed and will be retried.")
+            "holdfast_maintenance_errors_total",
+            help: "Failed steps of garbage collection, repair and scrubs.")
         self.surplus = registry.gauge(
-            "holdfast_janitor_surplus_chunks",
+            "holdfast_gc_surplus_chunks",
             help: "Surplus copies kept because another holder was unreachable, as of the last scan."
         )
     }

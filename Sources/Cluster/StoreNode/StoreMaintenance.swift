@@ -8,7 +8,7 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Reconciles a store's contents with the catalog, in four background loops.
+/// A store's garbage collection, repair and scrub, in four background loops.
 ///
 /// *The pull* asks every data group for this node's deletions, performs them durably and confirms
 /// them. Then it repairs the node's pending copies. The two never overlap; see `ChunkRepair`.
@@ -24,13 +24,13 @@ import Telemetry
 ///
 /// Only a group can order a deletion; an edge, a peer or an operator cannot. A faulty store can
 /// harm only its own copies.
-package final class Janitor: Sendable {
+package final class StoreMaintenance: Sendable {
     let store: ChunkStore
     let cluster: ClusterClient
     let environment: any Environment
     let loop: any EventLoop
-    let settings: JanitorSettings
-    package let counters: JanitorCounters
+    let settings: MaintenanceSettings
+    package let counters: MaintenanceCounters
     let logger: Logger
     let scrubs = Mutex(ScrubStatus())
     let isHoldingsCheckDue = Atomic(false)
@@ -39,7 +39,7 @@ package final class Janitor: Sendable {
     var node: NodeID { self.cluster.node }
 
     package init(
-        _ store: ChunkStore, _ cluster: ClusterClient, _ settings: JanitorSettings,
+        _ store: ChunkStore, _ cluster: ClusterClient, _ settings: MaintenanceSettings,
         in environment: any Environment, loop: any EventLoop, registry: MetricsRegistry,
         logger: Logger
     ) {
@@ -48,7 +48,7 @@ package final class Janitor: Sendable {
         self.environment = environment
         self.loop = loop
         self.settings = settings
-        self.counters = JanitorCounters(registry)
+        self.counters = MaintenanceCounters(registry)
         self.logger = logger
     }
 
@@ -100,7 +100,7 @@ package final class Janitor: Sendable {
             var isQuiet = true
             var pending: [GroupID] = []
             for group in self.cluster.dataGroups {
-                do throws(JanitorError) {
+                do throws(MaintenanceError) {
                     let (deleted, hasPendingCopies) = try await self.deleteWhatIsDue(in: group)
                     if deleted > 0 || hasPendingCopies { isQuiet = false }
                     if hasPendingCopies { pending.append(group) }
@@ -118,7 +118,7 @@ package final class Janitor: Sendable {
     /// pending copies for this node.
     private func deleteWhatIsDue(
         in group: GroupID
-    ) async throws(JanitorError) -> (deleted: Int, hasPendingCopies: Bool) {
+    ) async throws(MaintenanceError) -> (deleted: Int, hasPendingCopies: Bool) {
         var after: ChunkKey?
         var count = 0
         var hasPendingCopies = false
@@ -139,7 +139,7 @@ package final class Janitor: Sendable {
 
     private func deletions(
         in group: GroupID, after: ChunkKey?
-    ) async throws(JanitorError) -> DeletionPage {
+    ) async throws(MaintenanceError) -> DeletionPage {
         let list = ListDeletions(
             node: self.node, after: after, limit: self.settings.chunksPerDeletion,
             isDiskFull: await self.store.status().freeBytes < self.settings.lowSpaceBytes)
@@ -152,11 +152,11 @@ package final class Janitor: Sendable {
 
     private func deletions(
         _ list: ListDeletions, in group: GroupID, _ freshness: Freshness
-    ) async throws(JanitorError) -> DeletionPage {
+    ) async throws(MaintenanceError) -> DeletionPage {
         try await self.query(DeletionsQuery(list), in: group, freshness)
     }
 
-    private func delete(_ chunks: [ChunkKey]) async throws(JanitorError) {
+    private func delete(_ chunks: [ChunkKey]) async throws(MaintenanceError) {
         do throws(ChunkStoreError) {
             try await self.store.delete(chunks.map(\.name))
         } catch { throw .store(error) }
@@ -179,7 +179,7 @@ package final class Janitor: Sendable {
         var after: ChunkName?
         var surplus = 0
         while true {
-            do throws(JanitorError) {
+            do throws(MaintenanceError) {
                 let rows = try await self.inventory(after: after)
                 guard let last = rows.last else { break }
                 surplus += try await self.examine(rows)
@@ -195,7 +195,7 @@ package final class Janitor: Sendable {
         return true
     }
 
-    func inventory(after: ChunkName?) async throws(JanitorError) -> [InventoryRow] {
+    func inventory(after: ChunkName?) async throws(MaintenanceError) -> [InventoryRow] {
         do throws(ChunkStoreError) {
             return try await self.store.inventory(
                 after: after, limit: self.settings.chunksPerStep)
@@ -203,7 +203,7 @@ package final class Janitor: Sendable {
     }
 
     /// Looks up chunks and reports the orphaned ones. Returns the number of surplus copies.
-    private func examine(_ rows: [InventoryRow]) async throws(JanitorError) -> Int {
+    private func examine(_ rows: [InventoryRow]) async throws(MaintenanceError) -> Int {
         // Ages cannot be trusted while cluster time is unknown.
         guard let now = self.cluster.clock.verdict.boundedTime else { return 0 }
         var byGroup: [GroupID: [InventoryRow]] = [:]
@@ -223,7 +223,7 @@ package final class Janitor: Sendable {
             let answering = await self.otherHolders(of: states)
             var orphaned: [ChunkKey] = []
             for (place, state) in states.enumerated() {
-                switch JanitorPlan.finding(
+                switch GarbagePlan.finding(
                     state, on: self.node, age: now - held[place].storedAt,
                     orphanGrace: self.settings.orphanGrace, isLive: answering.contains)
                 {
@@ -255,7 +255,7 @@ package final class Janitor: Sendable {
         }
     }
 
-    private func mark(_ chunks: [ChunkKey], in group: GroupID) async throws(JanitorError) {
+    private func mark(_ chunks: [ChunkKey], in group: GroupID) async throws(MaintenanceError) {
         guard !chunks.isEmpty else { return }
         let mark = MarkChunksForDeletion(holder: self.node, chunks: chunks)
         let verdicts = try await self.propose(mark, in: group).verdicts
@@ -264,7 +264,7 @@ package final class Janitor: Sendable {
 
     // MARK: The groups
 
-    enum JanitorError: Error {
+    enum MaintenanceError: Error {
         case cluster(ClusterError)
         case answer(String)
         case store(ChunkStoreError)
@@ -272,7 +272,7 @@ package final class Janitor: Sendable {
 
     func query<Q: Query>(
         _ query: Q, in group: GroupID, _ freshness: Freshness = .linearizable
-    ) async throws(JanitorError) -> Q.Answer {
+    ) async throws(MaintenanceError) -> Q.Answer {
         let result: QueryResult<Q.Answer>
         do throws(ClusterError) {
             result = try await self.cluster.query(
@@ -284,7 +284,7 @@ package final class Janitor: Sendable {
 
     func propose<C: Command>(
         _ command: C, in group: GroupID
-    ) async throws(JanitorError) -> C.Outcome {
+    ) async throws(MaintenanceError) -> C.Outcome {
         let result: Result<C.Outcome, CommandRefusal>
         do throws(ClusterError) {
             result = try await self.cluster.propose(command, in: group, deadline: self.deadline)
@@ -296,7 +296,7 @@ package final class Janitor: Sendable {
     }
 }
 
-extension Janitor.JanitorError: CustomStringConvertible {
+extension StoreMaintenance.MaintenanceError: CustomStringConvertible {
     var description: String {
         switch self {
         case .cluster(let error): "\(error)"

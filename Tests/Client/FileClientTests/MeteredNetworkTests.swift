@@ -7,7 +7,7 @@ import Telemetry
 import Testing
 
 /// How a client measures, limits and counts its traffic.
-@Suite struct LineTests {
+@Suite struct MeteredNetworkTests {
     private static let bucket = RemotePath(bucket: "box")
 
     /// Uploads and downloads eight files, and returns how many seconds each direction took.
@@ -43,12 +43,14 @@ import Testing
         }
     }
 
-    @Test func `the pace follows the measured bandwidth`() {
+    @Test func `the transfer limits follow the measured bandwidth`() {
         let world = EdgeWorld()
         world.simulator.network.conditions.bytesPerSecond = 500_000
         world.run { client, environment in
             _ = try await Self.transfer(fileBytes: 300_000, client, environment)
-            let bytes = [client.pace(for: .upload), client.pace(for: .download)].map(\.requestBytes)
+            let bytes = [
+                client.transferLimits(for: .upload), client.transferLimits(for: .download),
+            ].map(\.requestBytes)
             #expect((350_000...700_000).contains(bytes.min() ?? 0), "\(bytes)")
         }
     }

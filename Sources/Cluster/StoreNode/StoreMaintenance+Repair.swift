@@ -10,7 +10,7 @@ import Wire
 
 /// Repair. The store verifies the pending copies that it has, fetches the others from their
 /// holders, and confirms a copy only after reading it back.
-extension Janitor {
+extension StoreMaintenance {
     /// Continues a pass, or starts one over `groups`. Returns `true` if it stopped after
     /// `repairRoundDuration`, which keeps deletions from waiting long.
     func makeCopies(for groups: [GroupID], _ pass: inout RepairPass) async -> Bool {
@@ -21,7 +21,7 @@ extension Janitor {
         }
         while let (group, after) = pass.next {
             guard self.environment.now < end else { return true }
-            do throws(JanitorError) {
+            do throws(MaintenanceError) {
                 pass.passed(group, through: try await self.makeCopies(in: group, after, &pass))
             } catch {
                 pass.passed(group, through: nil)
@@ -34,7 +34,7 @@ extension Janitor {
     /// Repairs one page of copies and returns the next cursor.
     private func makeCopies(
         in group: GroupID, _ after: PendingCopyCursor?, _ pass: inout RepairPass
-    ) async throws(JanitorError) -> PendingCopyCursor? {
+    ) async throws(MaintenanceError) -> PendingCopyCursor? {
         // A stale list is harmless: existing copies are only verified, and the group ignores
         // confirmations of unwanted ones.
         let list = ListPendingCopies(

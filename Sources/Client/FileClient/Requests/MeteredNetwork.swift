@@ -7,9 +7,9 @@ import Synchronization
 
 /// The network path between a client and its edges. It measures and counts the bodies that pass,
 /// keeps them within the bandwidth limits, and compresses them when that saves time.
-final class Line: Sendable {
+final class MeteredNetwork: Sendable {
     private struct State {
-        var estimator: LineEstimator
+        var estimator: NetworkEstimator
         /// One element per direction.
         var buckets: [TokenBucket?]
         var bytes: [UInt64] = [0, 0]
@@ -35,18 +35,18 @@ final class Line: Sendable {
         self.uploads = limits[0].map { limit in TransferSlots { Int(clamping: limit / minLimit) } }
         self.state = Mutex(
             State(
-                estimator: LineEstimator(
+                estimator: NetworkEstimator(
                     maxUploadBytesPerSecond: limits[0], maxDownloadBytesPerSecond: limits[1]),
                 buckets: limits.map { $0.map(TokenBucket.init) }))
     }
 
     /// Gives access to the estimator and the current time.
-    func estimate<Value: Sendable>(_ body: (inout LineEstimator, Instant) -> Value) -> Value {
+    func estimate<Value: Sendable>(_ body: (inout NetworkEstimator, Instant) -> Value) -> Value {
         let now = self.loop.now
         return self.state.withLock { body(&$0.estimator, now) }
     }
 
-    var pace: Pace { self.estimate { $0.pace(at: $1) } }
+    var transferLimits: TransferLimits { self.estimate { $0.transferLimits(at: $1) } }
 
     var traffic: (sentBytes: UInt64, receivedBytes: UInt64) {
         self.state.withLock { ($0.bytes[0], $0.bytes[1]) }
@@ -55,12 +55,12 @@ final class Line: Sendable {
     // MARK: Bandwidth limits
 
     /// Returns how much to move at a time, or `nil` if the direction has no limit.
-    func turnBytes(_ direction: LineEstimator.Direction) -> Int? {
+    func turnBytes(_ direction: NetworkEstimator.Direction) -> Int? {
         self.state.withLock { $0.buckets[direction.rawValue]?.turnBytes }
     }
 
     /// Counts bytes, and waits until the limit allows them.
-    func move(_ count: Int, _ direction: LineEstimator.Direction) async throws(HTTPClientError) {
+    func move(_ count: Int, _ direction: NetworkEstimator.Direction) async throws(HTTPClientError) {
         let now = self.loop.now
         let pause = self.state.withLock { state in
             state.bytes[direction.rawValue] += UInt64(count)
@@ -72,7 +72,7 @@ final class Line: Sendable {
 
     // MARK: Sending
 
-    /// Passes a request's body through the line.
+    /// Passes a request's body through the connection.
     ///
     /// - Parameter send: Sends the request with the given body. Its deadline must begin when it is
     ///   called, since a request may first wait for its share of the bandwidth limit.
@@ -162,7 +162,7 @@ final class Line: Sendable {
     // MARK: Compression
 
     /// Returns whether a compressible body arrives sooner if it is compressed.
-    func favorsCompression(_ direction: LineEstimator.Direction) -> Bool {
+    func favorsCompression(_ direction: NetworkEstimator.Direction) -> Bool {
         self.estimate { $0.level(for: direction, at: $1) } != nil
     }
 

@@ -9,7 +9,7 @@ import Telemetry
 import Wire
 
 /// The scrub, which finds corrupt chunks before a reader does, and reports them for repair.
-extension Janitor {
+extension StoreMaintenance {
     /// The longest that the scrub sleeps, and so the delay of an operator's request.
     private static let scrubPollInterval: Duration = .seconds(1)
     /// The most progress that a crash loses.
@@ -38,7 +38,7 @@ extension Janitor {
                 // An operator has started another scrub.
                 if before != expected { page = [] }
                 var pass = before
-                do throws(JanitorError) {
+                do throws(MaintenanceError) {
                     next = try await self.advance(&pass, through: &page)
                     self.record(pass, after: before)
                 } catch { self.failed("scrub postponed", "\(error)") }
@@ -74,7 +74,7 @@ extension Janitor {
     /// - Returns: When to continue.
     private func advance(
         _ pass: inout ScrubStatus.Pass, through page: inout ArraySlice<InventoryRow>
-    ) async throws(JanitorError) -> Instant {
+    ) async throws(MaintenanceError) -> Instant {
         let began = self.environment.now
         if page.isEmpty { page = try await self.inventory(after: pass.position)[...] }
         let now = self.cluster.clock.time
@@ -113,7 +113,7 @@ extension Janitor {
 
     /// Returns whether the catalog relies on this store's copy. Any other copy is not repaired but
     /// deleted, hours later, and would fail every scrub until then.
-    private func isInUse(_ chunk: ChunkKey) async throws(JanitorError) -> Bool {
+    private func isInUse(_ chunk: ChunkKey) async throws(MaintenanceError) -> Bool {
         guard let group = self.cluster.group(owning: chunk.slot) else { return true }
         return switch try await self.query(ChunkStatesQuery([chunk]), in: group).first {
         case .present(let row): row.isLive && row.nodes.contains(self.node)

@@ -5,7 +5,7 @@ import Primitives
 /// Classifies a store's chunks by their state in the catalog. Pure.
 ///
 /// A store never decides to delete a chunk. It only reports orphaned copies to their group.
-package enum JanitorPlan {
+package enum GarbagePlan {
     /// The scan's conclusion about one chunk.
     package enum Finding: Equatable, Sendable {
         /// The chunk's row lists this store, or the copy is too recent to judge.
