@@ -22,7 +22,7 @@ import Synchronization
 package final class FileClient: Sendable {
     package let objects: ObjectClient
     package let versions: VersionClient
-    package let links: LinkClient
+    package let signedURLs: SignedURLClient
     /// The files API client, or `nil` with an access key, which that API doesn't accept.
     package let drives: DriveClient?
     package let options: FileClientOptions
@@ -46,7 +46,8 @@ package final class FileClient: Sendable {
         self.slots = TransferSlots { [network = self.edges.network, jobs = options.jobs] in
             jobs ?? network.transferLimits.requestsInFlight
         }
-        self.links = LinkClient(edges: self.edges, environment: environment, jobs: self.slots.count)
+        self.signedURLs = SignedURLClient(
+            edges: self.edges, environment: environment, jobs: self.slots.count)
         if case .session = options.credentials {
             self.drives = DriveClient(edges: self.edges)
         } else {

@@ -38,7 +38,7 @@ package enum CallTable {
                 callers: [.meta, .edge, .operator],
                 kinds: [
                     MetaCallKind.signingKey, MetaCallKind.checkSigV2, MetaCallKind.bucketKey,
-                    MetaCallKind.signLink, MetaCallKind.generateBucketKey,
+                    MetaCallKind.signURL, MetaCallKind.generateBucketKey,
                     MetaCallKind.generateCredential, MetaCallKind.signIn, MetaCallKind.userCommand,
                     MetaCallKind.follow, MetaCallKind.readIndex, MetaCallKind.syncNotes,
                 ],

@@ -33,7 +33,7 @@ package final class ClockView: Sendable {
         return verdict.boundedTime ?? verdict.wall
     }
 
-    /// Whether the clock is known to be accurate enough to check signatures and links.
+    /// Whether the clock is known to be accurate enough to check signatures and signed URLs.
     package var isSynchronized: Bool {
         let verdict = self.verdict
         return verdict.offset != nil && !verdict.exceedsEdgeLimit

@@ -45,21 +45,21 @@ extension ClusterClient {
             of: .system, GenerateBucketKeyRequest(bucket: bucket), deadline: deadline)
     }
 
-    /// Returns the public keys that verify links.
-    package func linkKeys(deadline: Instant) async throws(ClusterError) -> [LinkKey] {
+    /// Returns the public keys that verify signed URLs.
+    package func urlKeys(deadline: Instant) async throws(ClusterError) -> [URLKey] {
         let answer = try await self.query(
-            LinkKeysQuery(), in: .system, freshness: .linearizable, deadline: deadline)
+            URLKeysQuery(), in: .system, freshness: .linearizable, deadline: deadline)
         guard let keys = answer.found else {
-            throw .malformed("no link keys from group 0")
+            throw .malformed("no URL signing keys from group 0")
         }
         return keys
     }
 
-    /// Signs up to `SignLinkRequest.maxPolicies` links.
-    package func signLinks(
-        _ policies: [LinkPolicy], deadline: Instant
-    ) async throws(ClusterError) -> SignLinkResponse {
+    /// Signs up to `SignURLRequest.maxPolicies` signed URLs.
+    package func signURLs(
+        _ policies: [SignedURLPolicy], deadline: Instant
+    ) async throws(ClusterError) -> SignURLResponse {
         try await self.callLeader(
-            of: .system, SignLinkRequest(policies: policies), deadline: deadline)
+            of: .system, SignURLRequest(policies: policies), deadline: deadline)
     }
 }

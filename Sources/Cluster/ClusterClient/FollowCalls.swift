@@ -36,7 +36,7 @@ extension NameHash {
         case .drive(let drive): self.init(changesOf: drive)
         // No object has this key, which is not UTF-8, and no bucket has the empty name.
         case .access(let name): self.init(key: [0xff], in: NameHash(bucket: name.text.utf8))
-        case .linkKeys: self.init(bucket: [])
+        case .urlKeys: self.init(bucket: [])
         case .slots: self = .everything
         }
     }

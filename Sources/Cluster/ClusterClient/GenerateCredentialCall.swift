@@ -17,7 +17,7 @@ import Wire
 @Wire package enum NewCredential: WireMessage, Equatable {
     @Tag(1) case accessKey(AccessKeyID)
     /// An Ed25519 key pair.
-    @Tag(2) @Limit(CatalogLimits.linkKeyIDBytes.upperBound) case linkKey(id: String)
+    @Tag(2) @Limit(CatalogLimits.urlKeyIDBytes.upperBound) case urlKey(id: String)
     /// An existing secret to wrap, from an authenticator app or a backup.
     @Tag(3) @Limit(64) case existing(SecretLocation, secret: [UInt8])
 }
@@ -26,6 +26,7 @@ import Wire
 @Wire package struct GeneratedCredential: WireMessage, Equatable {
     /// The secret, wrapped by the current master key.
     @Limit(CatalogLimits.wrappedBytes) package let wrapped: [UInt8]
-    /// What the caller may see: an access key's secret in ASCII, or a link key's public half.
+    /// What the caller may see: an access key's secret in ASCII, or a URL signing key's public
+    /// half.
     @Limit(256) package let revealed: [UInt8]
 }

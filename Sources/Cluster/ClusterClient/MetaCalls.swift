@@ -16,7 +16,7 @@ package enum MetaCallKind {
     package static let mayLeave: UInt16 = 0x0113
     package static let signingKey: UInt16 = 0x0120
     package static let bucketKey: UInt16 = 0x0121
-    package static let signLink: UInt16 = 0x0122
+    package static let signURL: UInt16 = 0x0122
     package static let generateBucketKey: UInt16 = 0x0123
     /// An empty request, answered with `HeldMasterKeys`.
     package static let heldMasterKeys: UInt16 = 0x0124

@@ -56,26 +56,26 @@ import Wire
     @Limit(CatalogLimits.masterKeys) package let ids: [MasterKeyID]
 }
 
-/// Asks a meta node to sign links with the current link key. The caller must have checked that the
+/// Asks a meta node to sign URLs with the current key. The caller must have checked that the
 /// requester may do everything that they allow.
-@Wire package struct SignLinkRequest: LeaderCall {
-    package typealias Answer = SignLinkResponse
-    package static let kind = MetaCallKind.signLink
+@Wire package struct SignURLRequest: LeaderCall {
+    package typealias Answer = SignURLResponse
+    package static let kind = MetaCallKind.signURL
 
-    /// The maximum number of links in a request. Signing them takes about 15 ms.
+    /// The maximum number of signed URLs in a request. Signing them takes about 15 ms.
     package static let maxPolicies = 256
 
     /// The policies to sign. Their key IDs are ignored.
-    @Limit(Self.maxPolicies) package let policies: [LinkPolicy]
+    @Limit(Self.maxPolicies) package let policies: [SignedURLPolicy]
 }
 
-/// The response to a request to sign links.
-@Wire package enum SignLinkResponse: WireMessage, Equatable {
-    /// The links' query strings, in the order of the policies.
-    @Tag(1) @Limit(SignLinkRequest.maxPolicies, 8192) case signed(queries: [String])
-    /// The node has no link key yet.
+/// The response to a request to sign URLs.
+@Wire package enum SignURLResponse: WireMessage, Equatable {
+    /// The URLs' query strings, in the order of the policies.
+    @Tag(1) @Limit(SignURLRequest.maxPolicies, 8192) case signed(queries: [String])
+    /// The node has no URL signing key yet.
     @Tag(2) case noKey
-    /// Edges would reject a link with one of the policies.
+    /// Edges would reject a signed URL with one of the policies.
     @Tag(3) case invalidPolicy
 }
 
@@ -100,7 +100,7 @@ extension SigV4SigningKey {
     }
 }
 
-extension LinkPolicy {
+extension SignedURLPolicy {
     fileprivate func encode(into writer: inout ByteWriter) { writer.writeBytes(self.encoded()) }
 
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {

@@ -51,7 +51,7 @@ package actor MetaNode {
     let systemPlanner: SystemPlanner
     let disk: DiskWatch
     let clockWatch: ClockWatch
-    var links: LinkHealth
+    var links: PeerLinkHealth
 
     var groups: [GroupID: GroupDriver]
     /// The sorted keys of `groups`.
@@ -189,7 +189,7 @@ package actor MetaNode {
             settings, services, self.activity, self.dutyReports.repair)
         self.disk = DiskWatch(opened, settings.node, services, self.counters)
         self.clockWatch = ClockWatch(services)
-        self.links = LinkHealth(now: now)
+        self.links = PeerLinkHealth(now: now)
         self.groups = Dictionary(
             uniqueKeysWithValues: opened.groups.map {
                 ($0.state.group, GroupDriver($0, settings, services.environment))

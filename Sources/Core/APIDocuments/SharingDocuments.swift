@@ -25,11 +25,11 @@ import Primitives
 /// The grants and links in the user's drives.
 @Memberwise package struct SharedByMeDocument: APIDocument {
     package let grants: [GrantDocument]
-    package let links: [FileLinkDocument]
+    package let links: [FileShareLinkDocument]
 }
 
 /// The settings of a share link.
-@Memberwise package struct LinkSettingsDocument: APIDocument {
+@Memberwise package struct ShareLinkSettingsDocument: APIDocument {
     package let id: String
     package let label: String
     package let title: String
@@ -43,27 +43,27 @@ import Primitives
 }
 
 /// A share link. If it doesn't work, `detail` says why.
-@Memberwise package struct LinkDocument: ListedDocument {
+@Memberwise package struct ShareLinkDocument: ListedDocument {
     package static let listName = "links"
-    @Flattened package var settings: LinkSettingsDocument
+    @Flattened package var settings: ShareLinkSettingsDocument
     package let status: String
     package let detail: String?
 }
 
 /// A share link and its item.
-@Memberwise package struct FileLinkDocument: APIDocument {
-    @Flattened package var settings: LinkSettingsDocument
+@Memberwise package struct FileShareLinkDocument: APIDocument {
+    @Flattened package var settings: ShareLinkSettingsDocument
     package let file: FileDocument
 }
 
 /// The number of links below a folder, and the first of them.
-@Memberwise package struct NestedLinksDocument: APIDocument {
+@Memberwise package struct NestedShareLinksDocument: APIDocument {
     package let count: Int
-    package let links: [FileLinkDocument]
+    package let links: [FileShareLinkDocument]
 }
 
 /// The secret URL of a share link.
-@Memberwise package struct LinkURLDocument: APIDocument {
+@Memberwise package struct ShareLinkURLDocument: APIDocument {
     package let id: String
     package let url: String
     package let path: String

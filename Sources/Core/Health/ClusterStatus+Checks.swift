@@ -88,7 +88,7 @@ extension ClusterStatus {
     private var brokenLinks: [String] {
         let running = self.nodes.filter { $0.state != .down }.map(\.id)
         let unreachable = self.nodes.filter { $0.state == .unreachable }.map(\.id)
-        let own = unreachable.map { (self.node, NodeReport.Link(node: $0, state: .down)) }
+        let own = unreachable.map { (self.node, NodeReport.PeerLink(node: $0, state: .down)) }
         let reported = self.reports.flatMap { report in report.links.map { (report.node, $0) } }
         var pairs: Set<[UInt32]> = []
         return (own + reported).compactMap { node, link in

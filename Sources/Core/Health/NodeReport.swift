@@ -11,7 +11,7 @@ import Wire
     /// Whether the node has joined the cluster since it started.
     package var ready: Bool
     /// The links to the peers that the node has dialed.
-    @Limit(Self.maxCount) package var links: [Link] = []
+    @Limit(Self.maxCount) package var links: [PeerLink] = []
     @Limit(Self.maxCount) package var groups: [Replica] = []
     package var store: Store?
     /// The state of the metadata disk, or `nil` without the meta role.
@@ -30,7 +30,7 @@ import Wire
     /// A description of each peer of which two processes are running.
     @Limit(Self.maxCount, Self.maxTextBytes) package var clones: [String] = []
 
-    @Wire package struct Link: WireMessage, Codable, Equatable {
+    @Wire package struct PeerLink: WireMessage, Codable, Equatable {
         @Wire package enum State: String, WireMessage, CaseIterable, Codable {
             @Tag(1) case up
             /// Heartbeats stall repeatedly. Only links between meta nodes carry them.

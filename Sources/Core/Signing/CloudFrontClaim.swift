@@ -43,10 +43,10 @@ package struct CloudFrontClaim: Equatable, Sendable {
     ///   - cookies: The values of all `Cookie` headers, used only if the query has no signature
     ///     parameter.
     /// - Returns: The claim, or `nil` if neither has a signature parameter.
-    /// - Throws: `LinkRefusal.malformed` if a parameter is missing, repeated or invalid.
+    /// - Throws: `SignedURLRefusal.malformed` if a parameter is missing, repeated or invalid.
     package static func read(
         rawQuery: [UInt8]?, cookies: [ArraySlice<UInt8>] = []
-    ) throws(LinkRefusal) -> CloudFrontClaim? {
+    ) throws(SignedURLRefusal) -> CloudFrontClaim? {
         var values = Values()
         var own: [ArraySlice<UInt8>] = []
         for piece in (rawQuery ?? []).split(
@@ -94,7 +94,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
         return (String(decoding: piece[..<equals], as: UTF8.self), piece[(equals + 1)...])
     }
 
-    private init(_ values: Values, ownQuery: [UInt8]?) throws(LinkRefusal) {
+    private init(_ values: Values, ownQuery: [UInt8]?) throws(SignedURLRefusal) {
         guard let keyID = values[.keyID].flatMap({ String(validating: $0, as: UTF8.self) }),
             let signature = values[.signature].flatMap(Self.decode), !signature.isEmpty,
             signature.count <= Self.signatureLimitBytes
@@ -149,10 +149,10 @@ package struct CloudFrontClaim: Equatable, Sendable {
         }
     }
 
-    /// Returns the link's ID on the revocation list.
+    /// Returns the URL's ID on the revocation list.
     ///
     /// It is derived from the signed text, so signing the same policy again doesn't restore a
-    /// revoked link. Neither does resubmitting it with `Expires` instead of a custom policy that
+    /// revoked URL. Neither does resubmitting it with `Expires` instead of a custom policy that
     /// reads like a canned one.
     package func revocationID(
         for request: CloudFrontRequest, sha256: ([UInt8]) -> [UInt8]
@@ -163,8 +163,8 @@ package struct CloudFrontClaim: Equatable, Sendable {
 
     /// Returns the policy, which is only meaningful once the signature is verified.
     ///
-    /// - Throws: `LinkRefusal.invalidPolicy` if a custom policy is invalid.
-    package func policy() throws(LinkRefusal) -> CloudFrontPolicy {
+    /// - Throws: `SignedURLRefusal.invalidPolicy` if a custom policy is invalid.
+    package func policy() throws(SignedURLRefusal) -> CloudFrontPolicy {
         switch self.form {
         case .canned(let expirySeconds): CloudFrontPolicy(cannedUntil: expirySeconds)
         case .custom(let text): try CloudFrontPolicy(text)
@@ -197,14 +197,14 @@ package struct CloudFrontClaim: Equatable, Sendable {
     /// already be verified.
     package func refusal(
         of request: CloudFrontRequest, by policy: CloudFrontPolicy
-    ) -> LinkRefusal? {
+    ) -> SignedURLRefusal? {
         guard ["GET", "HEAD"].contains(request.method) else { return .wrongMethod }
         let now = request.now.seconds
-        if let from = policy.notBeforeSeconds, now + Link.allowedSkewSeconds <= from {
+        if let from = policy.notBeforeSeconds, now + SignedURL.allowedSkewSeconds <= from {
             return .notYetValid(fromSeconds: from)
         }
         if now >= policy.expirySeconds { return .expired(atSeconds: policy.expirySeconds) }
-        guard let target = LinkTarget(rawPath: request.rawPath.dropFirst()),
+        guard let target = SignedURLTarget(rawPath: request.rawPath.dropFirst()),
             !target.hasEncodedSlash
         else { return .wrongPath }
         if let resource = policy.resource {

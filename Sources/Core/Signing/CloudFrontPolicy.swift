@@ -55,8 +55,8 @@ package struct CloudFrontPolicy: Equatable, Sendable {
 
     /// Parses a custom policy.
     ///
-    /// - Throws: `LinkRefusal.invalidPolicy` if it is malformed or has unsupported elements.
-    package init(_ bytes: [UInt8]) throws(LinkRefusal) {
+    /// - Throws: `SignedURLRefusal.invalidPolicy` if it is malformed or has unsupported elements.
+    package init(_ bytes: [UInt8]) throws(SignedURLRefusal) {
         guard let document = JSONValue(bytes), Self.hasOnlyWholeNumbers(document),
             document.names?.count == 1, case .array(let statements)? = document["Statement"]
         else { throw .invalidPolicy(.notAPolicy) }
@@ -100,7 +100,7 @@ package struct CloudFrontPolicy: Equatable, Sendable {
 
     private static func time(
         _ name: String, in conditions: JSONValue
-    ) throws(LinkRefusal) -> Int64? {
+    ) throws(SignedURLRefusal) -> Int64? {
         guard let condition = conditions[name] else { return nil }
         guard condition.names?.count == 1,
             let seconds = condition["AWS:EpochTime"]?.integer(as: Int64.self)
@@ -111,7 +111,7 @@ package struct CloudFrontPolicy: Equatable, Sendable {
     /// Returns `nil` if any client is allowed, which signers express as `0.0.0.0/0`.
     private static func network(
         in conditions: JSONValue
-    ) throws(LinkRefusal) -> IPNetwork? {
+    ) throws(SignedURLRefusal) -> IPNetwork? {
         guard let condition = conditions["IpAddress"] else { return nil }
         guard condition.names?.count == 1, let text = condition["AWS:SourceIp"]?.text,
             let network = IPNetwork(ofAnyAddress: text)

@@ -35,10 +35,10 @@ extension IPNetwork: CustomStringConvertible {
     }
 }
 
-extension LinkMethods {
+extension SignedURLMethods {
     /// The names of the HTTP methods.
     package var names: [String] {
-        [("GET", LinkMethods.read), ("PUT", .write), ("DELETE", .delete)].compactMap {
+        [("GET", SignedURLMethods.read), ("PUT", .write), ("DELETE", .delete)].compactMap {
             self.contains($1) ? $0 : nil
         }
     }

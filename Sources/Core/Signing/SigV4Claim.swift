@@ -1,7 +1,7 @@
 // Signing creates and verifies request signatures. The cryptography is injected by the caller. Each
 // scheme has a type for a parsed but unverified signature: `SigV4Claim` and `SigV2Claim` for S3,
-// `Link` for Holdfast's Ed25519 signed URLs, and `CloudFrontClaim` for CloudFront's. Start with
-// `SigV4Claim`. `SigV4Signer` and `LinkSigner` are the signing side.
+// `SignedURL` for Holdfast's Ed25519 signed URLs, and `CloudFrontClaim` for CloudFront's. Start
+// with `SigV4Claim`. `SigV4Signer` and `URLSigner` are the signing side.
 
 package import Primitives
 

@@ -316,7 +316,7 @@ final class CacheResponder: HTTPResponder {
         }
         guard FilesAPI.handles(exchange.head) else {
             return await exchange.refuse(refusal, contentType: "application/xml") {
-                LinkErrorDocument.write(refusal, resource: exchange.head.path, id: exchange.id)
+                SignedURLErrorDocument.write(refusal, resource: exchange.head.path, id: exchange.id)
             }
         }
         await exchange.refuse(refusal, contentType: "application/problem+json") {

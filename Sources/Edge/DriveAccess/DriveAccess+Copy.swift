@@ -115,7 +115,7 @@ extension DriveAccess {
         var start: [UInt8] = []
         repeat {
             let outcome = try await self.submit(
-                RevokeNestedLinks(below: source, by: subject, start: start),
+                RevokeNestedShareLinks(below: source, by: subject, start: start),
                 deadline: self.stepDeadline)
             // Any other outcome means that the source has already been restored or purged.
             guard case .nestedLinksRevoked(let next) = outcome else { return }

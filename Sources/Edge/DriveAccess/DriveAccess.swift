@@ -23,7 +23,7 @@ package final class DriveAccess: Sendable {
     /// The object layer, which stores and reads the content of files.
     package let objects: ObjectAccess
     package let passwords: PasswordHashing
-    package let linkPasswords: LinkPasswords
+    package let linkPasswords: ShareLinkPasswords
     package let reads: ReadAudit
     package let watchers: DriveWatchers
     let thumbnails: ThumbnailDecoder
@@ -40,7 +40,7 @@ package final class DriveAccess: Sendable {
     ) {
         self.objects = objects
         self.passwords = PasswordHashing(objects.environment)
-        self.linkPasswords = LinkPasswords(self.passwords, objects)
+        self.linkPasswords = ShareLinkPasswords(self.passwords, objects)
         self.reads = ReadAudit(objects, registry: registry)
         self.thumbnails = ThumbnailDecoder(objects.environment, logger: logger)
         self.newFiles = NewFiles()
@@ -362,7 +362,7 @@ package final class DriveAccess: Sendable {
 
     /// Requires that a link keeps working, with the same password and role, for as long as the
     /// request runs.
-    package func requireLink(_ link: DriveLink, secret: String) {
+    package func requireLink(_ link: ShareLink, secret: String) {
         let drives = self.withoutLease
         self.objects.metadata.lease?.require(.credential) { deadline in
             let current = try await drives.link(secret, address: "", deadline: deadline)?.link

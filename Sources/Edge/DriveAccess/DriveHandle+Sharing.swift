@@ -12,20 +12,20 @@ extension DriveHandle {
     }
 
     /// Returns the links to all items of the drive.
-    package func allLinks() async throws -> [DriveLink] {
-        try await self.all(AllDriveLinksQuery(in: self.name, for: self.subject))
+    package func allLinks() async throws -> [ShareLink] {
+        try await self.all(AllShareLinksQuery(in: self.name, for: self.subject))
     }
 
     /// Returns the links to an item, with their states. The subject must be a manager.
-    package func links(to path: ItemPath) async throws -> [DriveAccess.ListedLink] {
+    package func links(to path: ItemPath) async throws -> [DriveAccess.ListedShareLink] {
         let deadline = self.deadline()
         let links = try await self.access.query(
-            DriveLinksQuery(to: path, in: self.name, for: self.subject), deadline: deadline)
+            ShareLinksQuery(to: path, in: self.name, for: self.subject), deadline: deadline)
         // All links are to the same item, so the state depends only on the creator.
-        var known: [UserName: DriveAccess.LinkState] = [:]
-        var listed: [DriveAccess.ListedLink] = []
+        var known: [UserName: DriveAccess.ShareLinkState] = [:]
+        var listed: [DriveAccess.ListedShareLink] = []
         for link in links {
-            var state: DriveAccess.LinkState
+            var state: DriveAccess.ShareLinkState
             if let former = known[link.creator] {
                 state = former
             } else {
@@ -34,7 +34,7 @@ extension DriveHandle {
             }
             if link.isUsedUp { state = .usedUp }
             if self.access.hasExpired(link) { state = .expired }
-            listed.append(DriveAccess.ListedLink(link: link, state: state))
+            listed.append(DriveAccess.ListedShareLink(link: link, state: state))
         }
         return listed
     }
@@ -43,13 +43,14 @@ extension DriveHandle {
     /// them. The subject must be an editor, and gets the links themselves only as a manager.
     package func nestedLinks(
         below number: ItemNumber, limit: Int
-    ) async throws -> (count: Int, links: [DriveLink]) {
+    ) async throws -> (count: Int, links: [ShareLink]) {
         let deadline = self.deadline()
         let item = DriveItem(number, in: self.name)
-        var (count, links, start) = (0, [DriveLink](), [UInt8]())
+        var (count, links, start) = (0, [ShareLink](), [UInt8]())
         repeat {
             let page = try await self.access.query(
-                NestedLinksQuery(below: item, for: self.subject, start: start), deadline: deadline)
+                NestedShareLinksQuery(below: item, for: self.subject, start: start),
+                deadline: deadline)
             count += Int(page.count)
             links += page.links.prefix(limit - links.count)
             start = page.links.next?.bytes ?? []
@@ -61,24 +62,24 @@ extension DriveHandle {
     ///
     /// - Parameter password: The new password, or `nil` to keep the current one.
     package func change(
-        _ link: DriveLink, _ changes: LinkChanges, password: NewSetting<String>? = nil
+        _ link: ShareLink, _ changes: ShareLinkChanges, password: NewSetting<String>? = nil
     ) async throws {
         var changes = changes
         if let password {
             changes.password = NewSetting(try await self.record(of: password.value))
         }
         _ = try await self.change(
-            ChangeDriveLink(link.token, in: self.name, by: self.subject, changes))
+            ChangeShareLink(link.token, in: self.name, by: self.subject, changes))
     }
 
     /// Revokes a link. Returns `false` if there is no such link.
-    package func revoke(_ link: DriveLink) async throws -> Bool {
-        let delete = DeleteDriveLink(link.token, in: self.name, by: self.subject)
+    package func revoke(_ link: ShareLink) async throws -> Bool {
+        let delete = DeleteShareLink(link.token, in: self.name, by: self.subject)
         return try await self.submit(delete) == .linkDeleted
     }
 
     /// Creates a link, and returns its secret token.
-    package func createLink(_ link: DriveAccess.NewLink, to path: ItemPath) async throws
+    package func createLink(_ link: DriveAccess.NewShareLink, to path: ItemPath) async throws
         -> BearerToken
     {
         let secret = BearerToken(
@@ -87,7 +88,7 @@ extension DriveHandle {
         let record = try await self.record(of: link.password)
         let token = TokenHash(of: secret.text)
         let drive = try await self.open()
-        var create = CreateDriveLink(
+        var create = CreateShareLink(
             token, to: path, in: self.name, by: self.subject,
             label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
         create.options = link.options
@@ -103,7 +104,7 @@ extension DriveHandle {
     /// - Parameter links: Links of this drive that its group has just listed for the subject, which
     ///   it does only for managers, each with its item. At most `auditEntriesPerCommand`.
     package func revealSecrets(
-        of links: [(link: DriveLink, item: Item)]
+        of links: [(link: ShareLink, item: Item)]
     ) async throws -> [TokenHash: String] {
         guard !links.isEmpty else { return [:] }
         let bucket = try await self.open()

@@ -74,9 +74,9 @@ package final class EdgeNode: Sendable {
         self.limits = ClientLimits(
             requests: settings.clientRequests, bytes: settings.clientBytes,
             environment: environment, cluster: cluster)
-        let links = LinkAuthenticator(
+        let urls = SignedURLAuthenticator(
             environment: environment, cluster: cluster, registry: registry)
-        let signedURLs = SignedURLAPI(access: access, authenticator: authenticator, links: links)
+        let signedURLs = SignedURLAPI(access: access, authenticator: authenticator, urls: urls)
         let dav = WebDAVAPI(drives: drives, users: users)
         let web = WebUI(drives: drives) {
             EdgeOrigins(cluster, settings).all(isSecure: $0, asSeenAt: $1)
@@ -85,7 +85,7 @@ package final class EdgeNode: Sendable {
         let apis: [any EdgeAPI] = [
             signedURLs,
             FilesAPI(
-                drives: drives, users: users, links: links, budgetBytes: settings.requestBudgetBytes
+                drives: drives, users: users, urls: urls, budgetBytes: settings.requestBudgetBytes
             ) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
@@ -101,7 +101,7 @@ package final class EdgeNode: Sendable {
                 region: settings.region),
             web: web, crossOrigin: CrossOriginGate(buckets: access.buckets), limits: self.limits,
             leases: LeaseTable(
-                access, links: links, capacityBytes: settings.leaseCacheBytes, registry: registry),
+                access, urls: urls, capacityBytes: settings.leaseCacheBytes, registry: registry),
             metrics: EdgeMetrics(registry), logger: self.logger, settings: settings)
         let isLowOnMemory = { @Sendable in access.blocks.budget.isLowOnMemory }
         self.plain = HTTPServer(

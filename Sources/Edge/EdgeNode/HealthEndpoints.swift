@@ -60,7 +60,7 @@ package final class HealthEndpoints: Sendable {
         let verdict = cluster.clock.verdict
         guard let offset = verdict.offset else { return "the clock has not been checked yet" }
         guard verdict.exceedsEdgeLimit else { return nil }
-        return "clock offset is \(offset); rejecting signed requests and links"
+        return "clock offset is \(offset); rejecting signed requests and URLs"
     }
 
     /// Refreshes the node records in the background, for the next check.

@@ -22,7 +22,7 @@ package struct FilesAPI: EdgeAPI {
     private static let cacheNodeHeader = "Holdfast-Cache-Node"
 
     package static func handles(_ head: RequestHead) -> Bool {
-        head.path.starts(with: Self.pathPrefix) || Link.isDriveFile(head.path)
+        head.path.starts(with: Self.pathPrefix) || SignedURL.isDriveFile(head.path)
             || FilesRoute.isTextbook(head)
     }
 
@@ -47,17 +47,17 @@ package struct FilesAPI: EdgeAPI {
     /// - Parameter budgetBytes: The memory for buffered bodies, and again for parsing them.
     package init(
         drives: DriveAccess, users: UserAuthenticator,
-        links: LinkAuthenticator, budgetBytes: Int, mayUseSession: @escaping SessionSharing
+        urls: SignedURLAuthenticator, budgetBytes: Int, mayUseSession: @escaping SessionSharing
     ) {
         self.budgets = RequestMemory.Budgets(eachBytes: budgetBytes)
         self.drives = drives
         self.users = users
-        self.urls = DriveURLs(links: links, users: users)
+        self.urls = DriveURLs(urls: urls, users: users)
         self.mayUseSession = mayUseSession
     }
 
     package func respond(to exchange: APIExchange) async throws {
-        let isDownloadURL = Link.isDriveFile(exchange.head.path)
+        let isDownloadURL = SignedURL.isDriveFile(exchange.head.path)
         if isDownloadURL {
             if await DownloadURLOperations.allowAnyOrigin(exchange) { return }
         } else if let request = CrossOriginRequest(exchange.head),
@@ -68,7 +68,7 @@ package struct FilesAPI: EdgeAPI {
         }
         let document = try await Self.takeTokenFromBody(of: exchange)
         // A signed URL is the only credential of its request, so all its restrictions apply.
-        let isSigned = isDownloadURL || Link.isPresent(in: exchange.head.query)
+        let isSigned = isDownloadURL || SignedURL.isPresent(in: exchange.head.query)
         let signedURL = isSigned ? try await self.urls.authenticate(exchange) : nil
         let signedIn =
             isSigned
@@ -144,7 +144,7 @@ package struct FilesAPI: EdgeAPI {
         let (routes, prefix) =
             if head.path.starts(with: Self.pathPrefix) {
                 (FilesRoute.all, Self.pathPrefix.count)
-            } else if Link.isDriveFile(head.path) {
+            } else if SignedURL.isDriveFile(head.path) {
                 (FilesRoute.downloadURLs, "/f/".utf8.count)
             } else {
                 (FilesRoute.textbook, FilesRoute.textbookPrefixBytes(of: head.path))

@@ -264,7 +264,7 @@ package final class RequestAuthenticator: Sendable {
 }
 
 extension ClockView {
-    /// Checks that this edge's clock can be trusted with the expiry of signatures and links.
+    /// Checks that this edge's clock can be trusted with the expiry of signatures and signed URLs.
     ///
     /// - Throws: 503 if it can't, so that the client tries another edge.
     package func requireSynchronized() throws {

@@ -115,8 +115,8 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     package var diskCache = DiskCacheSettings()
     /// The size of the cache for heads, inline objects and missing keys.
     package var headCacheBytes = 32 << 20
-    /// The maximum staleness of `ReadAge.bounded` reads, which serve links. An edge that has not
-    /// heard from a group for this long stops using its cache for them.
+    /// The maximum staleness of `ReadAge.bounded` reads, which serve signed URLs. An edge that has
+    /// not heard from a group for this long stops using its cache for them.
     package var boundedAge: Duration = .seconds(5)
     /// The memory for bytes that readers hold. Two thirds are reserved for reads of single frames,
     /// so that a thousand slow readers can make progress concurrently.

@@ -9,25 +9,25 @@ import Signing
 
 extension SignedURLAPI {
     /// Serves `POST /f/BUCKET/KEY?check=link&hf-policy=…&hf-signature=…`, which reports whether a
-    /// link is currently valid for this client without accessing the object.
+    /// signed URL is currently valid for this client without accessing the object.
     func checkLink(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
-        let link = try await self.authenticLink(exchange)
+        let signedURL = try await self.authenticURL(exchange)
         try self.cluster.clock.requireSynchronized()
-        let request = LinkRequest(
-            method: link.policy.methods.names.first ?? "", rawPath: rawPath,
+        let request = SignedURLRequest(
+            method: signedURL.policy.methods.names.first ?? "", rawPath: rawPath,
             client: IPAddress(exchange.clientAddress),
             now: self.environment.wallClock)
-        if let refusal = link.refusal(of: request) { throw Refusal(of: refusal) }
+        if let refusal = signedURL.refusal(of: request) { throw Refusal(of: refusal) }
         let (bucket, _) = try Self.target(Self.anyName(under: rawPath))
         if let refusal = try await self.revocation(
-            of: link, into: bucket, deadline: exchange.deadline)
+            of: signedURL, into: bucket, deadline: exchange.deadline)
         {
             throw Refusal(of: refusal)
         }
         await Self.respond(["valid": true], to: exchange)
     }
 
-    /// Appends a placeholder key to the path of a prefix link, which may name only a bucket.
+    /// Appends a placeholder key to the path of a prefix URL, which may name only a bucket.
     private static func anyName(under rawPath: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
         rawPath.last == UInt8(ascii: "/") ? rawPath + [UInt8(ascii: "-")] : rawPath
     }

@@ -58,17 +58,17 @@ extension SignedURLAPI {
         let (claim, signer) = try await self.authenticClaim(request, exchange)
         try self.cluster.clock.requireSynchronized()
         let policy: CloudFrontPolicy
-        do throws(LinkRefusal) { policy = try claim.policy() } catch {
-            throw self.links.refused(error)
+        do throws(SignedURLRefusal) { policy = try claim.policy() } catch {
+            throw self.urls.refused(error)
         }
         if let refusal = claim.refusal(of: request, by: policy) {
-            throw self.links.refused(refusal)
+            throw self.urls.refused(refusal)
         }
 
         let rawName = exchange.path.dropFirst()
         let (bucket, key) = try Self.target(rawName)
         guard signer.grant.covers(PercentCoding.decode(rawName) ?? []) else {
-            throw self.links.refused(.outsideGrant)
+            throw self.urls.refused(.outsideGrant)
         }
         let object = ObjectName(bucket: bucket, key: key)
         try await self.checkAccess(of: claim, signer, to: object, request, exchange.deadline)
@@ -83,7 +83,7 @@ extension SignedURLAPI {
             try await self.scopes.revalidate(bucket, deadline: deadline)
             return true
         }
-        self.links.allowed()
+        self.urls.allowed()
         // Otherwise the signature is in cookies, which a later request may lack.
         if let query = head.query, Self.names(Self.keyParameter, in: query) {
             try await self.allowReuse(
@@ -107,11 +107,11 @@ extension SignedURLAPI {
         let mayRead = Authority.allows(
             Principal(signer.grant.owner), to: "GetObject", .object(object),
             ownedBy: scope.bucket.owner)
-        guard mayRead else { throw self.links.refused(.outsideGrant) }
+        guard mayRead else { throw self.urls.refused(.outsideGrant) }
         let isRevoked =
             !scope.revoked.isEmpty
             && scope.revoked.contains(claim.revocationID(for: request, sha256: SHA256.hash))
-        if isRevoked || scope.isSuspended { throw self.links.refused(.revoked) }
+        if isRevoked || scope.isSuspended { throw self.urls.refused(.revoked) }
     }
 
     /// Returns the response header overrides that the signature permits. If a wildcard matched the
@@ -132,18 +132,18 @@ extension SignedURLAPI {
         _ request: CloudFrontRequest, _ exchange: APIExchange
     ) async throws -> (CloudFrontClaim, Signer) {
         let read: CloudFrontClaim?
-        do throws(LinkRefusal) {
+        do throws(SignedURLRefusal) {
             read = try CloudFrontClaim.read(
                 rawQuery: exchange.head.query.map { Array($0) },
                 cookies: exchange.head.headers.all("cookie"))
-        } catch { throw self.links.refused(error) }
+        } catch { throw self.urls.refused(error) }
         guard let claim = read else { throw Refusal(.forbidden) }
         let signers = try await self.signers.signers(deadline: exchange.deadline)
         guard let signer = signers[claim.keyID] else {
-            throw self.links.refused(.unknownSigner(claim.keyID))
+            throw self.urls.refused(.unknownSigner(claim.keyID))
         }
         guard self.verifiedClaims.isValid(claim, signer, for: request) else {
-            throw self.links.refused(.badSignature)
+            throw self.urls.refused(.badSignature)
         }
         return (claim, signer)
     }

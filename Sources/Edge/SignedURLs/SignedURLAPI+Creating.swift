@@ -7,22 +7,22 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// A request for a new link: `POST /f/BUCKET/KEY?expires-in=SECONDS&methods=GET,PUT&scope=exact`,
-/// optionally with `starts-in=SECONDS`, `network=10.0.0.0/8`, `body-limit=BYTES` and
-/// `version=current`.
-package struct NewLinkRequest: Equatable, Sendable {
-    /// A link is valid for a week at most, like a presigned URL.
+/// A request for a new signed URL:
+/// `POST /f/BUCKET/KEY?expires-in=SECONDS&methods=GET,PUT&scope=exact`, optionally with
+/// `starts-in=SECONDS`, `network=10.0.0.0/8`, `body-limit=BYTES` and `version=current`.
+package struct NewSignedURLRequest: Equatable, Sendable {
+    /// A signed URL is valid for a week at most, like a presigned URL.
     private static let expiresSeconds: ClosedRange<Int64> = 1...604_800
 
     package let expiresSeconds: Int64
-    /// The delay until the link becomes valid. It is less than `expiresSeconds`.
+    /// The delay until the URL becomes valid. It is less than `expiresSeconds`.
     package let startsSeconds: Int64
     package let network: IPNetwork?
     package let bodyLimitBytes: UInt64?
-    /// Whether the link is pinned to the object's current version.
+    /// Whether the URL is pinned to the object's current version.
     package let isForCurrentVersion: Bool
-    package let methods: LinkMethods
-    package let path: LinkPath
+    package let methods: SignedURLMethods
+    package let path: SignedURLPath
     package let bucket: BucketName
 
     /// Parses the request.
@@ -78,11 +78,13 @@ package struct NewLinkRequest: Equatable, Sendable {
         return values
     }
 
-    private static func readPath(_ rawPath: ArraySlice<UInt8>, scope: String) throws -> LinkPath {
-        guard let target = LinkTarget(rawPath: rawPath) else {
-            throw Refusal(.malformedTarget, "Cannot create a link for this path")
+    private static func readPath(_ rawPath: ArraySlice<UInt8>, scope: String) throws
+        -> SignedURLPath
+    {
+        guard let target = SignedURLTarget(rawPath: rawPath) else {
+            throw Refusal(.malformedTarget, "Cannot create a URL for this path")
         }
-        let path: LinkPath
+        let path: SignedURLPath
         switch scope {
         case "exact": path = .exact(target.bytes)
         case "prefix": path = .prefix(target.bytes)
@@ -91,7 +93,7 @@ package struct NewLinkRequest: Equatable, Sendable {
         guard path.isValid else {
             throw Refusal(
                 .invalidArgument,
-                "A link needs a bucket and either a key or a prefix that ends in /")
+                "A URL needs a bucket and either a key or a prefix that ends in /")
         }
         return path
     }
@@ -100,10 +102,10 @@ package struct NewLinkRequest: Equatable, Sendable {
         PercentCoding.decode(raw).flatMap { String(validating: $0, as: UTF8.self) }
     }
 
-    private static func readMethods(_ text: String) throws -> LinkMethods {
-        var methods: LinkMethods = []
+    private static func readMethods(_ text: String) throws -> SignedURLMethods {
+        var methods: SignedURLMethods = []
         for word in text.split(separator: ",") {
-            guard let method = LinkMethods(method: String(word)) else {
+            guard let method = SignedURLMethods(method: String(word)) else {
                 throw Refusal(.invalidArgument, "methods must be a list of GET, PUT and DELETE")
             }
             methods.formUnion(method)
@@ -114,17 +116,17 @@ package struct NewLinkRequest: Equatable, Sendable {
 }
 
 extension SignedURLAPI {
-    /// Creates a link. The bucket's owner must have signed the request.
+    /// Creates a signed URL. The bucket's owner must have signed the request.
     func createLink(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
         let requester = try await self.authenticator.authenticate(exchange)
-        let wanted = try NewLinkRequest(rawPath: rawPath, rawQuery: exchange.head.query)
+        let wanted = try NewSignedURLRequest(rawPath: rawPath, rawQuery: exchange.head.query)
         let bucket: Bucket
-        // Bypass the cache, because a link with a stale epoch would never work.
+        // Bypass the cache, because a signed URL with a stale epoch would never work.
         bucket = try await self.access.buckets.bucket(wanted.bucket, deadline: exchange.deadline)
         let mayCreate = Authority.allows(
             requester.principal, to: "MakeLink", .bucket(bucket.name), ownedBy: bucket.owner)
         guard mayCreate else { throw Refusal(.forbidden) }
-        // Drives have no revocation list for these links.
+        // Drives have no revocation list for these URLs.
         guard !bucket.isDrive else {
             throw Refusal(.invalidArgument, "This is a drive. Create a share link instead")
         }
@@ -132,17 +134,17 @@ extension SignedURLAPI {
         var version: [UInt8]?
         if wanted.isForCurrentVersion { version = try await self.currentVersion(rawPath, exchange) }
         let now = self.environment.wallClock
-        let policy = LinkPolicy(
-            id: LinkID(self.environment.randomNumber()),
+        let policy = SignedURLPolicy(
+            id: SignedURLID(self.environment.randomNumber()),
             // The meta node signs with its current key and fills in that key's ID.
-            keyID: LinkKeyID(0), methods: wanted.methods, path: wanted.path,
+            keyID: URLKeyID(0), methods: wanted.methods, path: wanted.path,
             notBeforeSeconds: now.seconds + wanted.startsSeconds,
             expirySeconds: now.seconds + wanted.expiresSeconds,
             epochs: Self.epochs(
-                of: bucket.links, keyEpoch: requester.principal.accessKey?.epoch ?? 0),
+                of: bucket.revocations, keyEpoch: requester.principal.accessKey?.epoch ?? 0),
             network: wanted.network,
             bodyLimitBytes: wanted.bodyLimitBytes, version: version)
-        let query = try await self.links.sign([policy], deadline: exchange.deadline)[0]
+        let query = try await self.urls.sign([policy], deadline: exchange.deadline)[0]
         await Self.respond(
             Self.document(of: wanted.path, query: query, expirySeconds: policy.expirySeconds),
             to: exchange)
@@ -157,9 +159,9 @@ extension SignedURLAPI {
         return Array(head.version.description.utf8)
     }
 
-    /// Returns the response for a new link: its request target and expiry time.
+    /// Returns the response for a new signed URL: its request target and expiry time.
     package static func document(
-        of path: LinkPath, query: String, expirySeconds: Int64
+        of path: SignedURLPath, query: String, expirySeconds: Int64
     ) -> JSONValue {
         let name = PercentCoding.encode(path.bytes, keepingSlashes: true)
         let text = String(decoding: Self.pathPrefix + name, as: UTF8.self)

@@ -6,16 +6,17 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// Revocation of links, through requests that the bucket's owner signs.
+/// Revocation of signed URLs, through requests that the bucket's owner signs.
 extension SignedURLAPI {
-    /// Serves `POST /f/BUCKET/KEY?revoke=link&hf-policy=…&hf-signature=…`, which revokes that link.
-    func revokeLink(_ exchange: APIExchange) async throws {
+    /// Serves `POST /f/BUCKET/KEY?revoke=link&hf-policy=…&hf-signature=…`, which revokes that URL.
+    func revokeURL(_ exchange: APIExchange) async throws {
         let requester = try await self.authenticator.authenticate(exchange)
-        let link = try await self.authenticLink(exchange)
-        let bucket = try await self.ownBucket(of: link.policy.path, requester, exchange)
+        let signedURL = try await self.authenticURL(exchange)
+        let bucket = try await self.ownBucket(of: signedURL.policy.path, requester, exchange)
         try await self.revoke(
-            RevokedLink(
-                expirySeconds: link.policy.expirySeconds, number: link.policy.id.rawValue),
+            RevokedURL(
+                expirySeconds: signedURL.policy.expirySeconds,
+                number: signedURL.policy.id.rawValue),
             in: bucket, exchange)
     }
 
@@ -23,7 +24,7 @@ extension SignedURLAPI {
     /// URLs by the number derived from their policy. The URL needn't exist, since the list affects
     /// only the owner's bucket.
     func revokeSigned(
-        _ rawPath: ArraySlice<UInt8>, _ revoked: RevokedLink, _ exchange: APIExchange
+        _ rawPath: ArraySlice<UInt8>, _ revoked: RevokedURL, _ exchange: APIExchange
     ) async throws {
         let requester = try await self.authenticator.authenticate(exchange)
         guard let path = PercentCoding.decode(rawPath) else { throw Refusal(.malformedTarget) }
@@ -32,7 +33,7 @@ extension SignedURLAPI {
     }
 
     private func revoke(
-        _ revoked: RevokedLink, in bucket: BucketName, _ exchange: APIExchange
+        _ revoked: RevokedURL, in bucket: BucketName, _ exchange: APIExchange
     ) async throws {
         let access = ObjectAccess(self.access, lease: exchange.lease)
         let outcome = try await BucketHandle(bucket, of: access, deadline: exchange.deadline)
@@ -42,14 +43,14 @@ extension SignedURLAPI {
         guard outcome == .revoked else {
             throw Refusal(
                 .invalidRequest,
-                "Bucket \(bucket) has reached its limit of revoked links; revoke all of "
-                    + "its links")
+                "Bucket \(bucket) has reached its limit of revoked URLs; revoke all of "
+                    + "its URLs")
         }
-        await Self.respond(["revoked": .text("\(LinkID(revoked.number))")], to: exchange)
+        await Self.respond(["revoked": .text("\(SignedURLID(revoked.number))")], to: exchange)
     }
 
-    /// Serves `POST /f/BUCKET?revoke=all`, which revokes all of the bucket's existing links.
-    func revokeAllLinks(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
+    /// Serves `POST /f/BUCKET?revoke=all`, which revokes all of the bucket's existing signed URLs.
+    func revokeAllURLs(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
         let requester = try await self.authenticator.authenticate(exchange)
         guard let path = PercentCoding.decode(rawPath) else { throw Refusal(.malformedTarget) }
         guard !path.dropLast().contains(UInt8(ascii: "/")) else {
@@ -57,22 +58,22 @@ extension SignedURLAPI {
         }
         let bucket = try await self.ownBucket(of: .prefix(path), requester, exchange)
         let access = ObjectAccess(self.access, lease: exchange.lease)
-        try await BucketHandle(bucket, of: access, deadline: exchange.deadline).revokeAllLinks()
+        try await BucketHandle(bucket, of: access, deadline: exchange.deadline).revokeAllURLs()
         self.scopes.forget(bucket)
         exchange.dropLeases(in: bucket)
         await Self.respond(["revoked": "all", "bucket": .text(bucket.text)], to: exchange)
     }
 
-    /// Returns the bucket of a path. Throws unless the requester may revoke its links.
+    /// Returns the bucket of a path. Throws unless the requester may revoke its URLs.
     private func ownBucket(
-        of path: LinkPath, _ requester: Requester, _ exchange: APIExchange
+        of path: SignedURLPath, _ requester: Requester, _ exchange: APIExchange
     ) async throws -> BucketName {
         let name = path.bytes.prefix { $0 != UInt8(ascii: "/") }
         guard let bucket = BucketName(String(decoding: name, as: UTF8.self)) else {
             throw Refusal(.invalidBucketName)
         }
         try await self.authority.authorize(
-            requester.principal, to: "RevokeLink", .bucket(bucket), for: exchange)
+            requester.principal, to: "RevokeSignedURL", .bucket(bucket), for: exchange)
         return bucket
     }
 
@@ -86,11 +87,11 @@ extension SignedURLAPI {
 }
 
 /// The operation that the query of a `POST /f/…` selects.
-package enum LinkOperation: Equatable, Sendable {
+package enum SignedURLOperation: Equatable, Sendable {
     case create
     case check
-    case revokeLink
-    case revokeSigned(RevokedLink)
+    case revokeURL
+    case revokeSigned(RevokedURL)
     case revokeAll
 
     package init(rawQuery: ArraySlice<UInt8>?) throws {
@@ -105,7 +106,7 @@ package enum LinkOperation: Equatable, Sendable {
         switch (values("revoke"), values("check")) {
         case ([], []): self = .create
         case ([], ["link"]): self = .check
-        case (["link"], []): self = .revokeLink
+        case (["link"], []): self = .revokeURL
         case (["all"], []): self = .revokeAll
         case (["signed"], []):
             guard let number = values("number").only.flatMap({ UInt64($0, radix: 16) }),
@@ -114,7 +115,7 @@ package enum LinkOperation: Equatable, Sendable {
                 throw Refusal(
                     .invalidArgument, "revoke=signed requires number (hexadecimal) and until")
             }
-            self = .revokeSigned(RevokedLink(expirySeconds: end, number: number))
+            self = .revokeSigned(RevokedURL(expirySeconds: end, number: number))
         default:
             throw Refusal(
                 .invalidArgument, "revoke must be link, signed or all; check must be link")

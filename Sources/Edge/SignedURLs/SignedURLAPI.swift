@@ -1,9 +1,9 @@
 // SignedURLs gives clients without an account access to objects in buckets: through Holdfast's own
-// Ed25519 signed URLs (links) at `/f/`, and through CloudFront signed URLs and cookies.
+// Ed25519 signed URLs at `/f/`, and through CloudFront signed URLs and cookies.
 //
-// Start with `SignedURLAPI` and `CloudFrontAPI`. `LinkScopes` supplies the revocation state. Links
-// into drives have the same format, and are served by `FilesAPI`; share links are served by
-// `WebUI`.
+// Start with `SignedURLAPI` and `CloudFrontAPI`. `SignedURLScopes` supplies the revocation state.
+// Signed URLs into drives have the same format, and are served by `FilesAPI`; share links are
+// served by `WebUI`.
 
 import Catalog
 import ClusterClient
@@ -17,14 +17,14 @@ import Signing
 
 /// Serves, creates and revokes signed URLs below `/f/`.
 ///
-/// A link authorizes its holder without an account. An edge verifies links with public keys alone;
-/// only meta nodes can sign them.
+/// A signed URL authorizes its holder without an account. An edge verifies URLs with public keys
+/// alone; only meta nodes can sign them.
 package final class SignedURLAPI: EdgeAPI {
     package static let pathPrefix = Array("/f/".utf8)
     package static var bucketNameOffset: Int? { Self.pathPrefix.count }
 
     package static func handles(_ head: RequestHead) -> Bool {
-        head.path.starts(with: Self.pathPrefix) && !Link.isDriveFile(head.path)
+        head.path.starts(with: Self.pathPrefix) && !SignedURL.isDriveFile(head.path)
     }
 
     let environment: any Environment
@@ -32,13 +32,13 @@ package final class SignedURLAPI: EdgeAPI {
     let authority: Authority
     let cluster: ClusterClient
     let authenticator: RequestAuthenticator
-    let links: LinkAuthenticator
-    let scopes: LinkScopes
+    let urls: SignedURLAuthenticator
+    let scopes: SignedURLScopes
     let signers: SignerKeys
     let verifiedClaims = VerifiedClaims()
 
     package init(
-        access: ObjectAccess, authenticator: RequestAuthenticator, links: LinkAuthenticator
+        access: ObjectAccess, authenticator: RequestAuthenticator, urls: SignedURLAuthenticator
     ) {
         let (environment, cluster) = (access.environment, access.metadata.cluster)
         self.environment = environment
@@ -46,21 +46,21 @@ package final class SignedURLAPI: EdgeAPI {
         self.authority = Authority(access)
         self.cluster = cluster
         self.authenticator = authenticator
-        self.links = links
-        self.scopes = LinkScopes(environment: environment, source: access.buckets)
+        self.urls = urls
+        self.scopes = SignedURLScopes(environment: environment, source: access.buckets)
         self.signers = SignerKeys(environment: environment, source: cluster)
     }
 
     package func respond(to exchange: APIExchange) async throws {
         let rawPath = exchange.head.path.dropFirst(Self.pathPrefix.count)
         if exchange.head.method == .post {
-            switch try LinkOperation(rawQuery: exchange.head.query) {
+            switch try SignedURLOperation(rawQuery: exchange.head.query) {
             case .create: try await self.createLink(rawPath, exchange)
             case .check: try await self.checkLink(rawPath, exchange)
-            case .revokeLink: try await self.revokeLink(exchange)
+            case .revokeURL: try await self.revokeURL(exchange)
             case .revokeSigned(let revoked):
                 try await self.revokeSigned(rawPath, revoked, exchange)
-            case .revokeAll: try await self.revokeAllLinks(rawPath, exchange)
+            case .revokeAll: try await self.revokeAllURLs(rawPath, exchange)
             }
         } else {
             try await self.follow(rawPath, exchange)
@@ -71,62 +71,64 @@ package final class SignedURLAPI: EdgeAPI {
     package func refuse(_ error: any Error, _ exchange: APIExchange) async {
         let refusal = Refusal(of: error)
         await exchange.refuse(refusal, contentType: "application/xml") {
-            LinkErrorDocument.write(refusal, resource: exchange.path, id: exchange.id)
+            SignedURLErrorDocument.write(refusal, resource: exchange.path, id: exchange.id)
         }
     }
 
-    /// Verifies the request's link and performs the request.
+    /// Verifies the request's signed URL and performs the request.
     private func follow(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
-        let link = try await self.authenticLink(exchange)
-        try self.links.check(link, allows: rawPath, exchange)
+        let signedURL = try await self.authenticURL(exchange)
+        try self.urls.check(signedURL, allows: rawPath, exchange)
         let (bucket, key) = try Self.target(rawPath)
         // Check revocation last, because it may need a metadata query. Only reads may be stale.
         if exchange.head.method == .put || exchange.head.method == .delete {
             try await self.scopes.revalidate(bucket, deadline: exchange.deadline)
         }
         if let refusal = try await self.revocation(
-            of: link, into: bucket, deadline: exchange.deadline)
+            of: signedURL, into: bucket, deadline: exchange.deadline)
         {
-            throw self.links.refused(refusal)
+            throw self.urls.refused(refusal)
         }
         exchange.requireCredential(hasGracePeriod: true) { deadline in
-            guard try await self.links.hasKey(of: link, deadline: deadline) else { return false }
-            return try await self.revocation(of: link, into: bucket, deadline: deadline) == nil
+            guard try await self.urls.hasKey(of: signedURL, deadline: deadline) else {
+                return false
+            }
+            return try await self.revocation(of: signedURL, into: bucket, deadline: deadline) == nil
         }
         exchange.lease.require(.afterWait) { deadline in
-            try await self.links.revalidateKeys(deadline: deadline)
+            try await self.urls.revalidateKeys(deadline: deadline)
             try await self.scopes.revalidate(bucket, deadline: deadline)
             return true
         }
-        self.links.allowed()
+        self.urls.allowed()
         switch exchange.head.method {
         case .get, .head:
             try await self.allowReuse(
                 of: exchange, for: ObjectName(bucket: bucket, key: key),
-                until: link.policy.expirySeconds, network: link.policy.network)
+                until: signedURL.policy.expirySeconds, network: signedURL.policy.network)
             let now = self.environment.wallClock
             var response = ObjectResponse()
-            response.defaultMaxAge = Self.maxAge(until: link.policy.expirySeconds, now)
-            response.onlyVersion = link.policy.version
+            response.defaultMaxAge = Self.maxAge(until: signedURL.policy.expirySeconds, now)
+            response.onlyVersion = signedURL.policy.version
             response.age = .bounded
             response.ranges = .several
             try await response.serve(HashedObject(key, in: bucket), of: self.access, to: exchange)
-        case .put: try await self.put(key, in: bucket, link.policy, exchange)
+        case .put: try await self.put(key, in: bucket, signedURL.policy, exchange)
         case .delete: try await self.delete(key, in: bucket, exchange)
         case .post, .options, .patch, .other:
             throw Refusal.methodNotAllowed(but: "GET, HEAD, PUT, DELETE, POST, OPTIONS")
         }
     }
 
-    /// Returns the reason if the link or all of its bucket's links were revoked, or the bucket's
+    /// Returns the reason if the URL or all of its bucket's URLs were revoked, or the bucket's
     /// owner is disabled.
     func revocation(
-        of link: Link, into bucket: BucketName, deadline: Instant
-    ) async throws -> LinkRefusal? {
+        of signedURL: SignedURL, into bucket: BucketName, deadline: Instant
+    ) async throws -> SignedURLRefusal? {
         let scope = try await self.scopes.scope(of: bucket, deadline: deadline)
-        return link.revocation(
+        return signedURL.revocation(
             epochs: scope.epochs,
-            isRevoked: scope.isSuspended || scope.revoked.contains(link.policy.id.rawValue))
+            isRevoked: scope.isSuspended || scope.revoked.contains(signedURL.policy.id.rawValue))
     }
 
     private static let maxReuseSeconds: Int64 = 7 * 86_400
@@ -144,31 +146,31 @@ package final class SignedURLAPI: EdgeAPI {
             tags: scope.tags(of: object.key))
     }
 
-    /// Returns the epochs that bind a link to one bucket and to its owner's password.
+    /// Returns the epochs that bind a signed URL to one bucket and to its owner's password.
     ///
-    /// A link doesn't open a later bucket of the same name, which may have another owner, and is
-    /// revoked together with the owner's access keys.
+    /// A signed URL doesn't open a later bucket of the same name, which may have another owner, and
+    /// is revoked together with the owner's access keys.
     ///
     /// - Parameter keyEpoch: The owner's `User.keyEpoch`, or 0 if the owner isn't a user.
-    package static func epochs(of links: BucketLinks, keyEpoch: UInt32) -> LinkEpochs {
-        LinkEpochs(
-            bucket: Epoch(links.epoch.position ^ links.epoch.history),
+    package static func epochs(of revocations: URLRevocationState, keyEpoch: UInt32) -> URLEpochs {
+        URLEpochs(
+            bucket: Epoch(revocations.epoch.position ^ revocations.epoch.history),
             creator: Epoch(UInt64(keyEpoch)))
     }
 
-    /// Returns the link in the query. Throws 403 unless it is an authentic link into a bucket.
-    func authenticLink(_ exchange: APIExchange) async throws -> Link {
-        let link = try await self.links.authenticLink(exchange)
-        // The path of a link into a drive may begin with what is also a bucket's name.
-        guard link.policy.user == nil else { throw self.links.refused(.wrongPath) }
-        return link
+    /// Returns the request's signed URL. Throws 403 unless it is an authentic URL into a bucket.
+    func authenticURL(_ exchange: APIExchange) async throws -> SignedURL {
+        let signedURL = try await self.urls.authenticURL(exchange)
+        // The path of a signed URL into a drive may begin with what is also a bucket's name.
+        guard signedURL.policy.user == nil else { throw self.urls.refused(.wrongPath) }
+        return signedURL
     }
 
     /// The maximum time for which a client may cache a response, and so outlast a revocation,
     /// unless the object has its own `Cache-Control`.
     package static let maxAgeSeconds: Int64 = 60
 
-    /// Returns for how many seconds a client may cache a response. That ends when the link expires.
+    /// Returns for how many seconds a client may cache a response. That ends when the URL expires.
     package static func maxAge(until expirySeconds: Int64, _ now: Timestamp) -> Int64 {
         min(Self.maxAgeSeconds, max(0, expirySeconds - now.seconds))
     }
@@ -190,7 +192,7 @@ package final class SignedURLAPI: EdgeAPI {
     // MARK: Writing
 
     private func put(
-        _ key: ObjectKey, in bucket: BucketName, _ policy: LinkPolicy, _ exchange: APIExchange
+        _ key: ObjectKey, in bucket: BucketName, _ policy: SignedURLPolicy, _ exchange: APIExchange
     ) async throws {
         let head = exchange.head
         if head.framing == .none, !head.headers.contains("content-length") {

@@ -9,10 +9,10 @@ import Primitives
 /// An owner's CloudFront signing key, and the objects that it may grant access to.
 struct Signer: Sendable {
     let publicKey: SignerPublicKey
-    let grant: LinkKeyGrant
+    let grant: URLKeyGrant
 
     /// Returns `nil` for the cluster's own keys, and for a key that this release can't use.
-    init?(_ key: LinkKey) {
+    init?(_ key: URLKey) {
         guard let grant = key.grant else { return nil }
         do throws(SignerKeyError) {
             self.publicKey = try SignerPublicKey(bytes: key.publicKey)
@@ -35,12 +35,12 @@ final class SignerKeys: Sendable {
     private enum Name { case all }
 
     private let environment: any Environment
-    private let source: any LinkKeySource
+    private let source: any URLKeySource
     private let cache = TTLCache<Name, Signers>(
         lifetime: SignerKeys.lifetime, maxStaleAge: SignerKeys.maxStaleAge,
         maxEntries: 1, maxNegativeEntries: 0)
 
-    init(environment: any Environment, source: any LinkKeySource) {
+    init(environment: any Environment, source: any URLKeySource) {
         self.environment = environment
         self.source = source
     }
@@ -63,7 +63,7 @@ final class SignerKeys: Sendable {
 
     private func fetch(deadline: Instant) async throws -> Signers {
         var signers: Signers = [:]
-        for key in try await self.source.linkKeys(deadline: deadline) {
+        for key in try await self.source.urlKeys(deadline: deadline) {
             signers[key.id] = Signer(key)
         }
         return signers

@@ -26,7 +26,7 @@ extension WebUI {
     ///
     /// - Throws: `downloadLimitReached` if the response would exceed the limit.
     func countingDownload(
-        by link: DriveLink, _ request: LinkRequest, _ exchange: APIExchange,
+        by link: ShareLink, _ request: ShareLinkRequest, _ exchange: APIExchange,
         send: () async throws -> Void
     ) async throws {
         guard link.options.maxDownloads != nil else { return try await send() }
@@ -73,7 +73,7 @@ extension WebUI {
     /// Returns why the download is refused, or `nil` if it is allowed.
     private func count(
         _ step: CountDownload.Step, of download: PlannedDownload, _ number: UInt64,
-        _ link: DriveLink, _ deadline: Instant
+        _ link: ShareLink, _ deadline: Instant
     ) async -> Refusal? {
         let ticket = DownloadTicket(number, content: StableHash.of(Array(download.etag.utf8)))
         do {

@@ -16,7 +16,7 @@ extension WebUI {
     ///
     /// - Throws: 401 or 403 if a program lacks the password, or 429 after too many guesses.
     func checkPassword(
-        of link: DriveLink, _ request: LinkRequest, _ exchange: APIExchange
+        of link: ShareLink, _ request: ShareLinkRequest, _ exchange: APIExchange
     ) async throws -> Bool {
         guard let record = link.password else { return true }
         let head = exchange.head
@@ -28,14 +28,15 @@ extension WebUI {
             if let key = try await self.key(of: password, record, link, exchange) {
                 await Self.redirect(to: request.urls.last ?? request.root, exchange) {
                     $0.addChecked(
-                        "Set-Cookie", LinkCookie.header(key, link, isSecure: exchange.isSecure))
+                        "Set-Cookie", ShareLinkCookie.header(key, link, isSecure: exchange.isSecure)
+                    )
                 }
             } else {
                 await Self.sendPasswordForm(isWrong: true, exchange)
             }
             return false
         }
-        if LinkCookie.isPresented(by: head, for: record, link) { return true }
+        if ShareLinkCookie.isPresented(by: head, for: record, link) { return true }
         if let password = Self.basicPassword(in: head),
             try await self.key(of: password, record, link, exchange) != nil
         {
@@ -59,7 +60,7 @@ extension WebUI {
 
     /// Returns the key that proves a password, or `nil` if the password is wrong.
     private func key(
-        of password: String, _ record: PasswordRecord, _ link: DriveLink, _ exchange: APIExchange
+        of password: String, _ record: PasswordRecord, _ link: ShareLink, _ exchange: APIExchange
     ) async throws -> [UInt8]? {
         // A cache node could state another client for every guess.
         let address = exchange.cacheNode?.address ?? exchange.clientAddress
@@ -76,7 +77,7 @@ extension WebUI {
         headers.addChecked("Content-Type", "text/html; charset=utf-8")
         await exchange.respond(
             isWrong ? .forbidden : .ok, headers,
-            body: LinkPage(title: "Password required").passwordForm(isWrong: isWrong))
+            body: ShareLinkPage(title: "Password required").passwordForm(isWrong: isWrong))
     }
 
     /// Returns the password of HTTP Basic (RFC 7617), whatever the user name.
@@ -108,18 +109,18 @@ extension WebUI {
 
 /// The cookie that proves that a browser has supplied a link's password. It holds the scrypt
 /// output, so verifying it takes only one SHA-256.
-private enum LinkCookie {
-    private static func name(of link: DriveLink) -> String {
+private enum ShareLinkCookie {
+    private static func name(of link: ShareLink) -> String {
         "holdfast-link-\(Hex.encode(link.token.sha256.prefix(8)))"
     }
 
-    static func header(_ key: [UInt8], _ link: DriveLink, isSecure: Bool) -> String {
+    static func header(_ key: [UInt8], _ link: ShareLink, isSecure: Bool) -> String {
         "\(self.name(of: link))=\(Hex.encode(key)); Path=/s/; HttpOnly; SameSite=Lax"
             + (isSecure ? "; Secure" : "")
     }
 
     static func isPresented(
-        by head: RequestHead, for password: PasswordRecord, _ link: DriveLink
+        by head: RequestHead, for password: PasswordRecord, _ link: ShareLink
     ) -> Bool {
         let root = self.name(of: link) + "="
         let value = head.headers.text("cookie")?.split(separator: ";")

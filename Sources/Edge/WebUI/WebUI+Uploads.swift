@@ -15,14 +15,14 @@ extension WebUI {
     /// Bounds the response to an upload, which lists every file.
     private static let maxFilesPerForm = 10_000
 
-    static func uploadPage(of link: DriveLink) -> LinkPage {
-        LinkPage(
+    static func uploadPage(of link: ShareLink) -> ShareLinkPage {
+        ShareLinkPage(
             title: link.title.isEmpty ? "Upload files" : link.title,
             origin: "Requested by \(link.creator.text)")
     }
 
     /// Throws `linkNotFound` if the link can no longer be used to upload.
-    func checkAcceptsUploads(_ opened: LinkVisit) async throws {
+    func checkAcceptsUploads(_ opened: ShareLinkVisit) async throws {
         let item = opened.link.item
         let refusal = try await self.hidingRefusals {
             try await opened.drive.refusalOfUpload(to: ItemPath(from: item.number))
@@ -32,7 +32,9 @@ extension WebUI {
 
     // MARK: Forms
 
-    func receiveFiles(_ opened: LinkVisit, at root: String, _ exchange: APIExchange) async throws {
+    func receiveFiles(_ opened: ShareLinkVisit, at root: String, _ exchange: APIExchange)
+        async throws
+    {
         guard let files = FormFiles(exchange) else {
             throw Refusal(.invalidRequest, "Upload files as multipart/form-data")
         }
@@ -73,7 +75,7 @@ extension WebUI {
     /// All senders act as the link's creator, and upload IDs can be guessed. So an upload belongs
     /// to whoever knows the `Upload-Key` from which its fingerprint was derived.
     func receiveResumably(
-        _ opened: LinkVisit, _ request: LinkRequest, _ exchange: APIExchange
+        _ opened: ShareLinkVisit, _ request: ShareLinkRequest, _ exchange: APIExchange
     ) async throws {
         guard let key = exchange.head.headers.first("upload-key"), key.count >= Self.minKeyBytes
         else {
@@ -98,7 +100,7 @@ extension WebUI {
     private static let minKeyBytes = 32
 
     private func openUpload(
-        _ fingerprint: [UInt8], _ opened: LinkVisit, _ exchange: APIExchange
+        _ fingerprint: [UInt8], _ opened: ShareLinkVisit, _ exchange: APIExchange
     ) async throws -> JSONValue {
         let document = JSONValue(try await Self.body(of: exchange))
         guard let name = document?["name"]?.text,
@@ -126,7 +128,8 @@ extension WebUI {
     }
 
     private func receiveChunk(
-        _ fingerprint: [UInt8], _ opened: LinkVisit, _ request: LinkRequest, _ exchange: APIExchange
+        _ fingerprint: [UInt8], _ opened: ShareLinkVisit, _ request: ShareLinkRequest,
+        _ exchange: APIExchange
     ) async throws -> JSONValue {
         guard let id = request["upload"].flatMap({ UInt128($0, radix: 16) }),
             let number = request["chunk"].flatMap({ Int($0) }).flatMap({ PartNumber($0) })
@@ -158,7 +161,7 @@ extension WebUI {
 
     // MARK: Visitors' input
 
-    private static func path(of text: String, _ opened: LinkVisit) throws -> ItemPath {
+    private static func path(of text: String, _ opened: ShareLinkVisit) throws -> ItemPath {
         guard let name = ItemName(text) else {
             throw Refusal(.invalidRequest, ItemName.error(in: text))
         }

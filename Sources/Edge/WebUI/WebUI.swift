@@ -1,7 +1,7 @@
 // WebUI serves everything that users open in a browser: the web app at `/ui/`, and the pages and
-// downloads of shared links at `/s/`. The web app itself is in `Sources/Web` and is an ordinary
+// downloads of share links at `/s/`. The web app itself is in `Sources/Web` and is an ordinary
 // client of the files API. Start reading at `WebUI.respond(to:)`; `StaticAssets` prepares the web
-// app's files, `WebUI+Links.swift` handles links, and `LinkPage` renders their HTML.
+// app's files, `WebUI+ShareLinks.swift` handles links, and `ShareLinkPage` renders their HTML.
 
 import Catalog
 import Compression
@@ -13,7 +13,7 @@ import HTTPTransport
 import ObjectAccess
 import Primitives
 
-/// Serves the web app at `/ui/` and shared links at `/s/`, and redirects browsers from `/`.
+/// Serves the web app at `/ui/` and share links at `/s/`, and redirects browsers from `/`.
 package struct WebUI: EdgeAPI {
     private static let appPrefix = Array("/ui/".utf8)
     static let linkPrefix = Array("/s/".utf8)
@@ -114,7 +114,7 @@ package struct WebUI: EdgeAPI {
         var headers = self.headers(exchange)
         headers.addChecked("Content-Type", "text/html; charset=utf-8")
         headers.addChecked("Cache-Control", "no-store")
-        let page = LinkPage(title: "Page not found").message(
+        let page = ShareLinkPage(title: "Page not found").message(
             "Check the address, or start from your files", icon: "link",
             action: "<a class=\"button primary\" href=\"/ui/\">Open Holdfast</a>")
         await exchange.respond(.notFound, headers, body: page)
@@ -165,7 +165,7 @@ package struct WebUI: EdgeAPI {
             }
         }
         await exchange.refuse(refusal, contentType: "text/html; charset=utf-8") {
-            LinkPage(title: Self.title(of: refusal)).message(
+            ShareLinkPage(title: Self.title(of: refusal)).message(
                 refusal.message, icon: refusal.status == .notFound ? "link" : "warning")
         }
     }

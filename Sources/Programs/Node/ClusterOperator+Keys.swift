@@ -4,15 +4,15 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// Manages access keys, which sign users' requests, and link keys, which sign links.
+/// Manages access keys, which sign users' requests, and URL signing keys.
 extension ClusterOperator {
     package struct Keys: Equatable, Sendable {
         /// The access keys, without their secrets, sorted by owner and then by ID.
         package let accessKeys: [AccessKey]
-        package let linkKeys: [LinkKey]
+        package let urlKeys: [URLKey]
     }
 
-    /// Returns all link keys, and all access keys that haven't been revoked.
+    /// Returns all URL signing keys, and all access keys that haven't been revoked.
     package func keys() async throws(OperatorError) -> Keys {
         try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
@@ -21,7 +21,7 @@ extension ClusterOperator {
             return Keys(
                 accessKeys: try await self.cluster.accessKeys(deadline: self.deadline)
                     .filter { !$0.isRevoked(by: owners[$0.owner]) },
-                linkKeys: try await self.cluster.linkKeys(deadline: self.deadline))
+                urlKeys: try await self.cluster.urlKeys(deadline: self.deadline))
         }
     }
 
@@ -59,21 +59,21 @@ extension ClusterOperator {
         }
     }
 
-    // MARK: - Link keys
+    // MARK: - URL signing keys
 
-    /// Creates the key pair that signs new links. Older keys remain valid for verification.
-    package func rotateLinkKey() async throws(OperatorError) -> LinkKey {
-        let keys = try await self.keys().linkKeys
+    /// Creates the key pair that signs new URLs. Older keys remain valid for verification.
+    package func rotateURLKey() async throws(OperatorError) -> URLKey {
+        let keys = try await self.keys().urlKeys
         let greatest = keys.compactMap { UInt32($0.id) }.max() ?? 0
         let id = String(greatest + 1)
-        func key(_ made: GeneratedCredential) -> LinkKey {
-            LinkKey(
+        func key(_ made: GeneratedCredential) -> URLKey {
+            URLKey(
                 id: id, algorithm: .ed25519, publicKey: made.revealed,
                 wrappedPrivateKey: made.wrapped)
         }
         return key(
-            try await self.addCredential(.linkKey(id: id)) { made async throws(OperatorError) in
-                AddResult(try await self.submit(AddLinkKey(key(made))))
+            try await self.addCredential(.urlKey(id: id)) { made async throws(OperatorError) in
+                AddResult(try await self.submit(AddURLKey(key(made))))
             })
     }
 
@@ -82,8 +82,8 @@ extension ClusterOperator {
     /// - Parameter id: The key pair ID that signers use, or `nil` to generate one.
     /// - Throws: `OperatorError.refused` if the ID is invalid or taken, or there are too many keys.
     package func addSigner(
-        _ publicKey: SignerPublicKey, id: String?, grant: LinkKeyGrant
-    ) async throws(OperatorError) -> LinkKey {
+        _ publicKey: SignerPublicKey, id: String?, grant: URLKeyGrant
+    ) async throws(OperatorError) -> URLKey {
         let id = id ?? "K" + Hex.encode(self.environment.randomBytes(7)).uppercased()
         guard Self.isSignerID(id) else {
             throw .refused(
@@ -93,15 +93,15 @@ extension ClusterOperator {
         guard !(try await self.keys().accessKeys.contains { $0.id.text == id }) else {
             throw .refused("\(id) is already the ID of an access key")
         }
-        let key = LinkKey(
+        let key = URLKey(
             id: id, algorithm: publicKey.kind == .rsa ? .rsa : .ecdsaP256,
             publicKey: publicKey.bytes, wrappedPrivateKey: [], grant: grant)
-        switch try await self.submit(AddLinkKey(key)) {
-        case .linkKeyAdded: return key
-        case .linkKeyTaken: throw .refused("key \(id) already exists; revoke it first")
+        switch try await self.submit(AddURLKey(key)) {
+        case .urlKeyAdded: return key
+        case .urlKeyTaken: throw .refused("key \(id) already exists; revoke it first")
         case .limitReached:
             throw .refused(
-                "the limit of \(CatalogLimits.linkKeys) link signing keys is reached; revoke one "
+                "the limit of \(CatalogLimits.urlKeys) URL signing keys is reached; revoke one "
                     + "first")
         // Not expected, because a public key isn't wrapped.
         case .wrongMasterKey: throw .refused("a master key rotation is in progress; try again")
@@ -125,26 +125,26 @@ extension ClusterOperator {
     /// The kind of key that was revoked.
     package enum Revoked: Equatable, Sendable {
         case accessKey(owner: OwnerID)
-        /// The links that the key has signed are revoked with it.
-        case linkKey
+        /// The URLs that the key has signed are revoked with it.
+        case urlKey
         case signer(owner: OwnerID)
     }
 
-    /// Permanently deletes the access key or link key with this ID.
+    /// Permanently deletes the access key or URL signing key with this ID.
     ///
-    /// - Throws: `OperatorError.refused` if there is no such key, or it is the last link signing
+    /// - Throws: `OperatorError.refused` if there is no such key, or it is the last URL signing
     ///   key.
     package func revokeKey(_ id: String) async throws(OperatorError) -> Revoked {
         let keys = try await self.keys()
-        if let key = keys.linkKeys.first(where: { $0.id == id }) {
-            let own = keys.linkKeys.filter { $0.grant == nil }
+        if let key = keys.urlKeys.first(where: { $0.id == id }) {
+            let own = keys.urlKeys.filter { $0.grant == nil }
             guard key.grant != nil || own.count > 1 else {
                 throw .refused(
-                    "cannot revoke \(id), the only link signing key; run `holdfast key "
+                    "cannot revoke \(id), the only URL signing key; run `holdfast key "
                         + "rotate-links` first")
             }
-            _ = try await self.submit(RemoveLinkKey(id: id))
-            return key.grant.map { .signer(owner: $0.owner) } ?? .linkKey
+            _ = try await self.submit(RemoveURLKey(id: id))
+            return key.grant.map { .signer(owner: $0.owner) } ?? .urlKey
         }
         guard let key = keys.accessKeys.first(where: { $0.id.text == id }) else {
             throw .refused("key \(id) not found; see `holdfast key list`")
@@ -170,13 +170,13 @@ extension ClusterOperator {
             case .taken:
                 throw .refused("a key with the same ID was created concurrently; try again")
             case .limitReached:
-                guard case .linkKey = credential else {
+                guard case .urlKey = credential else {
                     throw .refused(
                         "the limit of \(CatalogLimits.masterKeys) master keys in use is reached; "
                             + "wait for the rotation to finish")
                 }
                 throw .refused(
-                    "the limit of \(CatalogLimits.linkKeys) link signing keys is reached; revoke "
+                    "the limit of \(CatalogLimits.urlKeys) URL signing keys is reached; revoke "
                         + "one first")
             }
         }
@@ -200,11 +200,11 @@ extension ClusterOperator {
                 }
         }
 
-        init(_ outcome: AddLinkKey.Outcome) {
+        init(_ outcome: AddURLKey.Outcome) {
             self =
                 switch outcome {
-                case .linkKeyAdded: .added
-                case .linkKeyTaken: .taken
+                case .urlKeyAdded: .added
+                case .urlKeyTaken: .taken
                 case .wrongMasterKey: .wrongMasterKey
                 case .limitReached: .limitReached
                 }

@@ -114,7 +114,7 @@ final class MemberStatus: AdminSource {
         var report = self.process.report(isReady: self.cluster.isStarted)
         let lossy = await self.meta?.lossyPeers ?? []
         report.links = self.peers.reachability.map { node, isReachable in
-            NodeReport.Link(
+            NodeReport.PeerLink(
                 node: node.rawValue,
                 state: !isReachable ? .down : lossy.contains(node) ? .lossy : .up)
         }

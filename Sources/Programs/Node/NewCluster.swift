@@ -128,7 +128,7 @@ package struct NewCluster: Sendable {
         let master = MasterKey(masterKey)
         self.bootstrap = try Self.bootstrap(
             cluster: cluster, nodes: nodes, dataGroups: dataGroups, accessKey: self.accessKey,
-            secret: self.secret, linkSeed: randomness(Ed25519PrivateKey.seedSizeBytes),
+            secret: self.secret, urlKeySeed: randomness(Ed25519PrivateKey.seedSizeBytes),
             master: master,
             randomness: randomness)
         let driveKey = master.wrap(
@@ -185,17 +185,18 @@ package struct NewCluster: Sendable {
     /// Builds the cluster's initial state, with its secrets wrapped by the master key.
     ///
     /// - Parameters:
-    ///   - linkSeed: The seed of the private link key, `Ed25519PrivateKey.seedSizeBytes` long.
+    ///   - urlKeySeed: The seed of the private URL signing key, `Ed25519PrivateKey.seedSizeBytes`
+    ///     long.
     ///   - partitionBits: The base-2 logarithm of the number of partitions, which can never change.
     /// - Throws: `Failure` if the access key is invalid or the nodes allow no layout.
     package static func bootstrap(
         cluster: ClusterID, nodes: [NodePlan], dataGroups: Int = Self.defaultDataGroups,
-        accessKey: String, secret: String, linkSeed: [UInt8], master: MasterKey,
+        accessKey: String, secret: String, urlKeySeed: [UInt8], master: MasterKey,
         partitionBits: Int = 16,
         randomness: (Int) -> [UInt8]
     ) throws(Failure) -> Bootstrap {
-        guard let linkKey = Ed25519PrivateKey(seed: linkSeed) else {
-            brokenInvariant("a link key's seed has \(Ed25519PrivateKey.seedSizeBytes) bytes")
+        guard let urlKey = Ed25519PrivateKey(seed: urlKeySeed) else {
+            brokenInvariant("a URL signing key's seed has \(Ed25519PrivateKey.seedSizeBytes) bytes")
         }
         guard let id = AccessKeyID(accessKey), let owner = OwnerID(Self.firstOwner) else {
             throw .badKey(accessKey)
@@ -221,9 +222,9 @@ package struct NewCluster: Sendable {
                 id: id, owner: owner, state: .active,
                 wrappedSecret: wrap(
                     Array(secret.utf8), MetaSecrets.Context.accessKey(id))),
-            linkKey: LinkKey(
-                id: "1", algorithm: .ed25519, publicKey: linkKey.publicKeyBytes,
-                wrappedPrivateKey: wrap(linkSeed, MetaSecrets.Context.linkKey("1"))),
+            urlKey: URLKey(
+                id: "1", algorithm: .ed25519, publicKey: urlKey.publicKeyBytes,
+                wrappedPrivateKey: wrap(urlKeySeed, MetaSecrets.Context.urlKey("1"))),
             nodes: zip(nodes, descriptors).map { plan, descriptor in
                 NodeRecord(
                     descriptor: descriptor, address: plan.address.description,

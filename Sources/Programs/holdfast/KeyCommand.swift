@@ -6,7 +6,8 @@ import Node
 import Primitives
 import Settings
 
-/// `holdfast key`: manages access keys and link keys. Needs the cluster's certificate authority.
+/// `holdfast key`: manages access keys and URL signing keys. Needs the cluster's certificate
+/// authority.
 enum KeyCommand {
     static let subcommand = Subcommand(
         name: "key", summary: "create, list, disable and revoke keys",
@@ -51,18 +52,18 @@ enum KeyCommand {
         },
         Verb(
             "revoke", "ID", also: "[--dir DIR]",
-            help: "delete a key permanently. Links that it has signed stop working within 5 "
+            help: "delete a key permanently. URLs that it has signed stop working within 5 "
                 + "seconds"
         ) { call in
             Self.report(try await call.cluster().revokeKey(call.operands[0]), call.operands[0])
         },
         Verb(
             "rotate-links", also: "[--dir DIR]",
-            help: "create a new link signing key. Existing links keep working until their key "
+            help: "create a new URL signing key. Existing URLs keep working until their key "
                 + "is revoked"
         ) { call in
-            let key = try await call.cluster().rotateLinkKey()
-            OutputLine.write("created link signing key \(key.id); existing links remain valid")
+            let key = try await call.cluster().rotateURLKey()
+            OutputLine.write("created URL signing key \(key.id); existing URLs remain valid")
         },
     ]
     private static let signerVerbs = [
@@ -133,13 +134,13 @@ enum KeyCommand {
 
     private static func addSigner(_ call: Invocation) async throws {
         let (options, owner) = (call.options, try call.settings.require("owner").value)
-        let grant = LinkKeyGrant(
+        let grant = URLKeyGrant(
             owner: try Self.owner(owner), prefixes: options.repeated.map(\.value),
             onlySHA256: options.flag("sha256"))
         guard let grant else {
             throw CommandError.usage(
                 "invalid --prefix: expected a bucket or folder with a trailing slash, such "
-                    + "as photos/2026/, at most \(CatalogLimits.linkKeyPrefixes) times")
+                    + "as photos/2026/, at most \(CatalogLimits.urlKeyPrefixes) times")
         }
         let key = try await Self.publicKey(in: call.operands[0], call)
         let added = try await call.cluster().addSigner(key, id: options.value("id"), grant: grant)
@@ -186,15 +187,15 @@ extension KeyCommand {
     }
 
     private static func report(_ keys: ClusterOperator.Keys, isJSON: Bool) {
-        // The key with the highest number is the newest, and signs new links.
-        let signing = keys.linkKeys.compactMap { UInt32($0.id) }.max().map(String.init)
+        // The key with the highest number is the newest, and signs new URLs.
+        let signing = keys.urlKeys.compactMap { UInt32($0.id) }.max().map(String.init)
         if isJSON {
             let lines =
                 keys.accessKeys.map {
                     Line(
                         key: $0.id.text, kind: "access", owner: $0.owner.text, state: "\($0.state)")
                 }
-                + keys.linkKeys.map { key in
+                + keys.urlKeys.map { key in
                     guard let grant = key.grant else {
                         return Line(
                             key: key.id, kind: "links",
@@ -210,13 +211,13 @@ extension KeyCommand {
         for key in keys.accessKeys {
             OutputLine.write("\(key.id)  access key of \(key.owner), \(key.state)")
         }
-        for key in keys.linkKeys {
+        for key in keys.urlKeys {
             if let grant = key.grant {
                 let hash = grant.onlySHA256 ? ", SHA-256 only" : ""
                 OutputLine.write("\(key.id)  CloudFront signer for \(Self.scope(of: grant))\(hash)")
             } else {
                 OutputLine.write(
-                    "\(key.id)  link signing key, "
+                    "\(key.id)  URL signing key, "
                         + (key.id == signing ? "current" : "verification only"))
             }
         }
@@ -241,15 +242,15 @@ extension KeyCommand {
         switch revoked {
         case .accessKey(let owner):
             OutputLine.write("revoked access key \(id) of \(owner); takes effect within a second")
-        case .linkKey:
+        case .urlKey:
             OutputLine.write(
-                "revoked link signing key \(id); its links stop working within 5 seconds")
+                "revoked URL signing key \(id); its URLs stop working within 5 seconds")
         case .signer(let owner):
             OutputLine.write("revoked key pair \(id) of \(owner)")
         }
     }
 
-    private static func scope(of grant: LinkKeyGrant) -> String {
+    private static func scope(of grant: URLKeyGrant) -> String {
         grant.prefixes.isEmpty
             ? "all buckets of \(grant.owner)"
             : "\(grant.prefixes.joined(separator: " ")) of \(grant.owner)"

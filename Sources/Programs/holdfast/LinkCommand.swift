@@ -35,8 +35,8 @@ enum LinkCommand {
             "[create]", "BUCKET/KEY [OPTIONS]",
             also: "[N] [--json] "
                 + VerbSyntax.synopsis(
-                    flags: SignedURLArguments.flags + DriveLinkCommand.ownFlags,
-                    values: SignedURLArguments.values + DriveLinkCommand.ownOptions)
+                    flags: SignedURLArguments.flags + ShareLinkCommand.ownFlags,
+                    values: SignedURLArguments.values + ShareLinkCommand.ownOptions)
         ) { try ExitStatus.check(await Self.create($0)) },
         Verb("show", "URL [--json]", help: "show a link's policy and whether it is valid") {
             try ExitStatus.check(
@@ -52,10 +52,10 @@ enum LinkCommand {
         let (options, environment) = (call.options, call.environment)
         let client = try await ClientCommand.client(options, environment)
         if let drives = client.drives {
-            return try await DriveLinkCommand(call.operands, options).run(
+            return try await ShareLinkCommand(call.operands, options).run(
                 drives, options, environment)
         }
-        for name in DriveLinkCommand.ownOptions + DriveLinkCommand.ownFlags
+        for name in ShareLinkCommand.ownOptions + ShareLinkCommand.ownFlags
         where options.isGiven(name) {
             throw CommandError.usage(
                 "option '--\(name)' is only for links to drives; run holdfast login and unset "
@@ -63,29 +63,29 @@ enum LinkCommand {
         }
         if options.flag("json") { throw CommandError.option("json", requires: "show") }
         let (wanted, count) = try SignedURLArguments.read(call.operands, options)
-        let links =
+        let urls =
             if let count {
-                try await client.links.create(wanted, count: count)
+                try await client.signedURLs.create(wanted, count: count)
             } else {
-                [try await client.links.create(wanted)]
+                [try await client.signedURLs.create(wanted)]
             }
         if count == nil, wanted.scope == .exact, wanted.methods == ["GET"] {
-            try await Self.checkTarget(of: links[0], wanted.path, client)
+            try await Self.checkTarget(of: urls[0], wanted.path, client)
         }
         let isList = options.flag("list")
-        let lines = links.map { (isList ? $0.target : $0.url) + "\n" }
+        let lines = urls.map { (isList ? $0.target : $0.url) + "\n" }
         return Terminal.write(lines.joined(), to: .output) ? 0 : 1
     }
 
     /// Warns if a new link doesn't lead to an object.
     private static func checkTarget(
-        of link: SignedLink, _ path: RemotePath, _ client: FileClient
+        of link: IssuedURL, _ path: RemotePath, _ client: FileClient
     ) async throws(FileClientError) {
         guard try await client.objects.metadata(path) != nil else {
             // Linking to a future object is allowed, but a typo is more likely.
             return ErrorLine.note("\(path) doesn't exist yet; the link will work once it does")
         }
-        guard try await !client.links.hasTarget(link) else { return }
+        guard try await !client.signedURLs.hasTarget(link) else { return }
         ErrorLine.note(
             "the link can't access \(path). If \(path.bucket) is a drive, run holdfast login, "
                 + "unset HOLDFAST_KEY and create the link again")
@@ -93,14 +93,14 @@ enum LinkCommand {
 
     /// A link signed by the cluster, or a CloudFront-style URL signed by an application.
     enum GivenURL {
-        case own(LinkURL)
+        case own(ParsedSignedURL)
         case signed(CloudFrontURL)
     }
 
     /// Parses the URL operand of `show` or `revoke`.
     static func url(_ text: String) throws -> GivenURL {
         if let signed = CloudFrontURL(text) { return .signed(signed) }
-        do throws(LinkURL.Failure) { return .own(try LinkURL(text)) } catch {
+        do throws(ParsedSignedURL.Failure) { return .own(try ParsedSignedURL(text)) } catch {
             guard text.contains("/s/") else { throw CommandError.usage("\(error)") }
             throw CommandError.usage(
                 "this is a link to a drive; use holdfast link PATH --list to find it, and "
@@ -112,10 +112,10 @@ enum LinkCommand {
         let (options, environment) = (call.options, call.environment)
         guard options.flag("all") else {
             let url = try Self.url(call.operands[0])
-            let links = try await Self.ownedLinks(options, environment)
+            let urls = try await Self.ownedURLs(options, environment)
             switch url {
-            case .own(let url): try await links.revoke(url)
-            case .signed(let url): try await links.revoke(url)
+            case .own(let url): try await urls.revoke(url)
+            case .signed(let url): try await urls.revoke(url)
             }
             Terminal.write("link revoked; takes effect within a second\n", to: .output)
             return
@@ -124,8 +124,8 @@ enum LinkCommand {
         guard path.isBucket else {
             throw CommandError.usage("\(path) is not a bucket; --all applies to a whole bucket")
         }
-        let links = try await Self.ownedLinks(options, environment)
-        try await links.revokeAll(into: path.bucket)
+        let urls = try await Self.ownedURLs(options, environment)
+        try await urls.revokeAll(into: path.bucket)
         Terminal.write(
             "revoked all links to \(path.bucket); takes effect within a second. URLs from "
                 + "external signers stay valid until their key is revoked (holdfast help "
@@ -134,21 +134,21 @@ enum LinkCommand {
     }
 
     /// Returns the client for revoking links to buckets, which requires an access key.
-    private static func ownedLinks(
+    private static func ownedURLs(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws -> LinkClient {
+    ) async throws -> SignedURLClient {
         let client = try await ClientCommand.client(options, environment)
         guard client.drives == nil else {
             throw CommandError.usage(
                 "revoking links to buckets requires an access key (HOLDFAST_KEY)")
         }
-        return client.links
+        return client.signedURLs
     }
 
     // MARK: - Show
 
-    private struct LinkReport: Encodable {
-        let link: LinkDetails
+    private struct Report: Encodable {
+        let link: SignedURLDetails
         let valid: Bool
         let reason: String?
     }
@@ -162,25 +162,25 @@ enum LinkCommand {
             // The signature covers the host, so only the edge in the URL can verify it.
             if case .signed(let url) = url { $0.edges = [url.edge] }
         }
-        let details: LinkDetails
-        let validity: LinkValidity
+        let details: SignedURLDetails
+        let validity: SignedURLValidity
         switch url {
         case .own(let url):
-            details = LinkDetails(url, now: now)
-            validity = try await client.links.validity(of: url)
+            details = SignedURLDetails(url, now: now)
+            validity = try await client.signedURLs.validity(of: url)
         case .signed(let url):
-            details = LinkDetails(url)
-            validity = try await client.links.validity(of: url)
+            details = SignedURLDetails(url)
+            validity = try await client.signedURLs.validity(of: url)
         }
         var reason: String?
         if case .refused(let text) = validity { reason = text }
-        let shown = LinkReport(link: details, valid: reason == nil, reason: reason)
+        let shown = Report(link: details, valid: reason == nil, reason: reason)
         let text = options.flag("json") ? JSONLine.text(shown) : Self.text(shown, now)
         guard Terminal.write(text, to: .output) else { return ExitStatus.failure }
         return reason == nil ? ExitStatus.success : ExitStatus.denied
     }
 
-    private static func text(_ shown: LinkReport, _ now: Timestamp) -> String {
+    private static func text(_ shown: Report, _ now: Timestamp) -> String {
         let link = shown.link
         let verbs = link.methods.map {
             ["GET": "read", "PUT": "write", "DELETE": "delete"][$0] ?? $0
@@ -279,9 +279,10 @@ enum SignedURLArguments {
     }
 
     private static func count(_ text: String) throws -> Int {
-        guard let count = Int(text), (1...SignedURLOptions.maxLinks).contains(count) else {
+        guard let count = Int(text), (1...SignedURLOptions.maxURLs).contains(count) else {
             throw CommandError.usage(
-                "invalid count '\(text)': expected an integer from 1 to \(SignedURLOptions.maxLinks)"
+                "invalid count '\(text)': expected an integer from 1 to "
+                    + "\(SignedURLOptions.maxURLs)"
             )
         }
         return count

@@ -1,7 +1,7 @@
 package import Primitives
 
-/// A key that wraps stored secrets: access secrets, bucket keys and private link keys. Only meta
-/// nodes have it, and it is kept outside the metadata store.
+/// A key that wraps stored secrets: access secrets, bucket keys and private URL signing keys. Only
+/// meta nodes have it, and it is kept outside the metadata store.
 ///
 /// Envelope format 1 is the version (1), the key ID (16 bytes), the nonce (12 bytes), the
 /// ciphertext and the tag (16 bytes). The version, the ID and a context string are authenticated.

@@ -6,7 +6,7 @@ extension CallClient {
     /// Handles a frame from the server. Frames of abandoned calls are ignored.
     mutating func receive(
         _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout ClientEffects
-    ) throws(LinkError) {
+    ) throws(PeerLinkError) {
         switch frame.kind {
         case .responseHead: try self.receiveHead(frame, budget: budget, into: &effects)
         case .responsePart: try self.receivePart(frame, into: &effects)
@@ -30,7 +30,7 @@ extension CallClient {
 
     private mutating func receiveHead(
         _ frame: Frame, budget: ByteBudget, into effects: inout ClientEffects
-    ) throws(LinkError) {
+    ) throws(PeerLinkError) {
         guard let call = self.calls[frame.call] else { return }
         guard call.response == nil else { throw .unexpected(frame.kind) }
         let head: CallResponseHead
@@ -64,7 +64,7 @@ extension CallClient {
 
     private mutating func receivePart(
         _ frame: Frame, into effects: inout ClientEffects
-    ) throws(LinkError) {
+    ) throws(PeerLinkError) {
         guard self.calls[frame.call] != nil else { return }
         guard self.calls[frame.call]?.response?.hasCredit == true,
             let missing = self.calls[frame.call]?.response?.missingBytes,

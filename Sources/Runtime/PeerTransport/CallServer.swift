@@ -59,7 +59,7 @@ struct CallServer: Sendable {
     /// Handles a frame from the client.
     mutating func receive(
         _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout ServerEffects
-    ) throws(LinkError) {
+    ) throws(PeerLinkError) {
         switch frame.kind {
         case .requestHead: try self.receiveHead(frame, now: now, budget: budget, into: &effects)
         case .requestPart: try self.receivePart(frame, now: now, into: &effects)
@@ -77,7 +77,7 @@ struct CallServer: Sendable {
 
     private mutating func receiveHead(
         _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout ServerEffects
-    ) throws(LinkError) {
+    ) throws(PeerLinkError) {
         let id = frame.call
         guard self.incoming[id] == nil, self.running[id] == nil else {
             throw .unexpected(frame.kind)
@@ -111,7 +111,7 @@ struct CallServer: Sendable {
 
     private mutating func receivePart(
         _ frame: Frame, now: Instant, into effects: inout ServerEffects
-    ) throws(LinkError) {
+    ) throws(PeerLinkError) {
         // Parts of a refused or cancelled call may still have been in transit.
         guard let missing = self.incoming[frame.call]?.missingBytes else { return }
         guard self.incoming[frame.call]?.hasCredit == true, frame.payload.count <= missing,
@@ -138,7 +138,7 @@ struct CallServer: Sendable {
 
     private mutating func receiveMessage(
         _ frame: Frame, into effects: inout ServerEffects
-    ) throws(LinkError) {
+    ) throws(PeerLinkError) {
         guard frame.call == SendQueue.messageInParts else {
             guard frame.call == SendQueue.wholeMessage, frame.isLast else {
                 throw .unexpected(frame.kind)

@@ -4,7 +4,7 @@ import Primitives
 import Wire
 
 extension Hello {
-    func write(to channel: any SecureChannel, deadline: Instant) async throws(LinkError) {
+    func write(to channel: any SecureChannel, deadline: Instant) async throws(PeerLinkError) {
         var bytes: [UInt8] = []
         Frame(kind: .hello, payload: self.encoded).append(to: &bytes)
         do throws(StreamError) { try await channel.write(bytes, by: deadline) } catch {
@@ -14,8 +14,8 @@ extension Hello {
 
     static func read(
         from channel: any SecureChannel, _ decoder: inout FrameDecoder, deadline: Instant
-    ) async throws(LinkError) -> Hello {
-        let frame = try await FrameLink.firstFrame(
+    ) async throws(PeerLinkError) -> Hello {
+        let frame = try await PeerLink.firstFrame(
             from: channel, into: &decoder, deadline: deadline)
         guard frame.kind == .hello else { throw .unexpected(frame.kind) }
         do throws(FormatError) { return try Hello(decoding: frame.payload) } catch {

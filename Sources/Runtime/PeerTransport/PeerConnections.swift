@@ -254,7 +254,7 @@ package final class PeerConnections: Peers {
     private func serve(_ stream: any ByteStream) async {
         let from = stream.remoteAddress
         var decoder = FrameDecoder()
-        do throws(LinkError) {
+        do throws(PeerLinkError) {
             let deadline = self.context.loop.now + self.context.limits.handshakeTimeout
             let channel: any SecureChannel
             do throws(StreamError) {
@@ -297,7 +297,7 @@ package final class PeerConnections: Peers {
 
     private func readHello(
         from channel: any SecureChannel, _ decoder: inout FrameDecoder, by deadline: Instant
-    ) async throws(LinkError) -> Hello {
+    ) async throws(PeerLinkError) -> Hello {
         let hello = try await Hello.read(from: channel, &decoder, deadline: deadline)
         guard hello.cluster == self.context.cluster, hello.addressee == self.context.node,
             channel.peer.isNode(hello.sender, of: self.context.cluster)

@@ -169,10 +169,10 @@ final class PeerLane: Sendable {
         var failures = 0
         var isKnownGone = false
         // An outage may last for days. The log reports its start, each new cause, and its end.
-        var reported: LinkError?
+        var reported: PeerLinkError?
         while !self.dialing.withLock({ $0.isClosed }) {
             var decoder = FrameDecoder()
-            do throws(LinkError) {
+            do throws(PeerLinkError) {
                 let channel = try await self.dial(&decoder)
                 isKnownGone = false
                 if reported.take() != nil {
@@ -202,7 +202,7 @@ final class PeerLane: Sendable {
         }
     }
 
-    private func dialFailed(_ error: LinkError, isKnownGone: inout Bool) {
+    private func dialFailed(_ error: PeerLinkError, isKnownGone: inout Bool) {
         self.dialing.withLock { $0.hasFailed = true }
         self.change { $0.dialFailed(into: &$1) }
         if case .stream(.refused) = error, !isKnownGone, self.lane == .control {
@@ -222,7 +222,7 @@ final class PeerLane: Sendable {
         let now = self.context.loop.now
         self.change { $0.connected(now: now, into: &$1) }
         if self.lane == .control { self.events(.up(self.node)) }
-        let link = FrameLink(channel: channel, end: self, limits: self.context.limits)
+        let link = PeerLink(channel: channel, end: self, limits: self.context.limits)
         let error = await link.run(decoder)
         self.dialing.withLock { ($0.channel, $0.hasFailed) = (nil, true) }
         self.context.metrics.lostConnections.add()
@@ -231,7 +231,9 @@ final class PeerLane: Sendable {
         if self.lane == .control { self.events(.lost(self.node)) }
     }
 
-    private func dial(_ decoder: inout FrameDecoder) async throws(LinkError) -> any SecureChannel {
+    private func dial(_ decoder: inout FrameDecoder) async throws(PeerLinkError)
+        -> any SecureChannel
+    {
         let context = self.context
         let address = self.dialing.withLock { $0.address }
         let deadline = context.loop.now + context.limits.handshakeTimeout
@@ -242,7 +244,7 @@ final class PeerLane: Sendable {
             channel = try await context.security.secure(
                 stream, as: .client(of: self.node), deadline: deadline)
         } catch { throw .stream(error) }
-        do throws(LinkError) {
+        do throws(PeerLinkError) {
             guard channel.peer.isNode(self.node, of: context.cluster) else {
                 context.metrics.refusedIdentities.add()
                 throw .wrongPeer(claimed: self.node)
@@ -278,7 +280,7 @@ final class PeerLane: Sendable {
     }
 }
 
-extension PeerLane: LinkEndpoint {
+extension PeerLane: PeerLinkEndpoint {
     func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep {
         let now = self.context.loop.now
         return self.change {
@@ -290,10 +292,10 @@ extension PeerLane: LinkEndpoint {
         self.change { $0.park(writer: writer, into: &$1) }
     }
 
-    func receive(_ frame: Frame) throws(LinkError) {
+    func receive(_ frame: Frame) throws(PeerLinkError) {
         let now = self.context.loop.now
-        let result = self.change { end, effects -> Result<Void, LinkError> in
-            do throws(LinkError) {
+        let result = self.change { end, effects -> Result<Void, PeerLinkError> in
+            do throws(PeerLinkError) {
                 return .success(
                     try end.receive(frame, now: now, budget: self.budget, into: &effects))
             } catch { return .failure(error) }

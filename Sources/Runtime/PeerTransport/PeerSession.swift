@@ -28,8 +28,8 @@ final class PeerSession: Sendable {
     }
 
     /// Serves the connection and returns the error that ended it.
-    func run(_ decoder: FrameDecoder) async -> LinkError {
-        await FrameLink(channel: self.channel, end: self, limits: self.context.limits).run(decoder)
+    func run(_ decoder: FrameDecoder) async -> PeerLinkError {
+        await PeerLink(channel: self.channel, end: self, limits: self.context.limits).run(decoder)
     }
 
     /// Starts refusing new calls.
@@ -84,7 +84,7 @@ final class PeerSession: Sendable {
     }
 }
 
-extension PeerSession: LinkEndpoint {
+extension PeerSession: PeerLinkEndpoint {
     func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep {
         self.end.withLock { $0.writerStep(spare: &spare, needsChecksums: needsChecksums) }
     }
@@ -93,10 +93,10 @@ extension PeerSession: LinkEndpoint {
         self.change { $0.park(writer: writer, into: &$1) }
     }
 
-    func receive(_ frame: Frame) throws(LinkError) {
+    func receive(_ frame: Frame) throws(PeerLinkError) {
         let now = self.channel.loop.now
-        let result = self.change { end, effects -> Result<Void, LinkError> in
-            do throws(LinkError) {
+        let result = self.change { end, effects -> Result<Void, PeerLinkError> in
+            do throws(PeerLinkError) {
                 return .success(
                     try end.receive(frame, now: now, budget: self.budget, into: &effects))
             } catch { return .failure(error) }

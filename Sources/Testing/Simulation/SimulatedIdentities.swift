@@ -82,7 +82,7 @@ struct SimulatedIdentities {
         let whole = try NewCluster.bootstrap(
             cluster: cluster, nodes: self.plans, accessKey: self.credentials.accessKey,
             secret: self.credentials.secret,
-            linkSeed: randomness(Ed25519PrivateKey.seedSizeBytes), master: master,
+            urlKeySeed: randomness(Ed25519PrivateKey.seedSizeBytes), master: master,
             partitionBits: Self.partitionBits, randomness: randomness)
         let bootstrap = self.adapted(whole)
         let voters = NewCluster.voters(of: self.plans)
@@ -115,7 +115,7 @@ struct SimulatedIdentities {
         }
         return Bootstrap(
             cluster: whole.cluster, firstAccessKey: whole.firstAccessKey,
-            linkKey: whole.linkKey,
+            urlKey: whole.urlKey,
             nodes: whole.nodes.map { record in
                 NodeRecord(
                     descriptor: record.descriptor, address: record.address,

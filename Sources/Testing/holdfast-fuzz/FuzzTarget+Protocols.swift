@@ -128,10 +128,13 @@ extension FuzzTarget {
                     String(decoding: headers.name(at: $0), as: UTF8.self),
                     Array(headers.value(at: $0)))
             })
-        _ = (Conditions(headers), QueryParameter.split(query[...]), LinkTarget(rawPath: head.path))
+        _ = (
+            Conditions(headers), QueryParameter.split(query[...]),
+            SignedURLTarget(rawPath: head.path)
+        )
         _ = (ForwardedHop.standard(in: headers), ForwardedHop.conventional(in: headers))
         _ = (try? SigV4Claim.read(request, rules: Self.rules), try? SigV2Claim.read(request))
-        _ = try? Link.read(rawQuery: query)
+        _ = try? SignedURL.read(rawQuery: query)
         _ = try? CloudFrontClaim.read(rawQuery: query, cookies: headers.all("cookie"))
         return head
     }

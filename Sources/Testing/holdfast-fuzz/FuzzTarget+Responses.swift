@@ -116,8 +116,8 @@ extension FuzzTarget {
         ScriptedEdge.target("audit", Self.audit) {
             try await $0.drives.audit(of: nil) { _ in true }
         },
-        ScriptedEdge.target("signed-link", #"{"path":"/f/d/a","expires":\#(Self.time)}"#) {
-            try await $0.client.links.create(SignedURLOptions(Self.path, expiresInSeconds: 1))
+        ScriptedEdge.target("signed-url", #"{"path":"/f/d/a","expires":\#(Self.time)}"#) {
+            try await $0.client.signedURLs.create(SignedURLOptions(Self.path, expiresInSeconds: 1))
         },
     ]
 

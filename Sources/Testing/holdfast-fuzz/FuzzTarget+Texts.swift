@@ -99,7 +99,7 @@ extension FuzzTarget {
             IgnoreRules($0).matches(Array("a/aaaaaaaaaaaaaaaa/b/c.tmp".utf8), isFolder: false)
         },
         Self("document.link-policy", bytes: [Self.linkSample]) {
-            try LinkPolicy(decoding: $0)
+            try SignedURLPolicy(decoding: $0)
         },
         Self("header.range", "bytes=0-9", "bytes=-5, 7-") {
             RangeRequest($0[...])?.resolve(size: 100)

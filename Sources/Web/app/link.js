@@ -1,4 +1,4 @@
-// Enhances the pages of shared links (LinkPage.swift): the web app's list and viewer for folders, local times, Markdown
+// Enhances share link pages (ShareLinkPage.swift): the web app's list and viewer for folders, local times, Markdown
 // and PDF previews, the cache node, and upload progress.
 
 import {element} from "./core/dom.js";

@@ -410,7 +410,7 @@ import Testing
     @Test func `links are returned in order with the address of their edge`() {
         let world = EdgeWorld(troubles: [[], []])
         world.run { client, environment in
-            let links = try await client.links.create(
+            let links = try await client.signedURLs.create(
                 SignedURLOptions(
                     RemotePath(bucket: "box", key: "w-"), methods: ["GET", "HEAD"],
                     expiresInSeconds: 60),
@@ -423,7 +423,7 @@ import Testing
             #expect(links[0].url.hasPrefix("http://10.0.0."))
             for (key, path) in [("", "/f/box/"), ("p", "/f/box/p/"), ("p/", "/f/box/p/")] {
                 let folder = RemotePath(bucket: "box", key: key)
-                let link = try await client.links.create(
+                let link = try await client.signedURLs.create(
                     SignedURLOptions(folder, scope: .prefix, expiresInSeconds: 60))
                 #expect(link.target.hasPrefix("\(path)?asked="))
             }

@@ -88,7 +88,7 @@ final class FakeCluster: Peers {
             firstAccessKey: AccessKey(
                 id: try #require(AccessKeyID("AKID")), owner: try #require(OwnerID("root")),
                 state: .active, wrappedSecret: [1]),
-            linkKey: LinkKey(
+            urlKey: URLKey(
                 id: "1", algorithm: .ed25519, publicKey: [3], wrappedPrivateKey: [4]),
             nodes: descriptors.map { NodeRecord(descriptor: $0, address: "a:1", roles: .all) },
             layout: try LayoutBuilder.build(

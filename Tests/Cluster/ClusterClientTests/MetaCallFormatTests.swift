@@ -30,10 +30,11 @@ import Wire
     private static let keyBytes = [UInt8](repeating: 0xab, count: 32)
     private static let accessKey = AccessKey(
         id: Self.key, owner: Self.root, state: .active, wrappedSecret: [], epoch: 7)
-    private static let policy = LinkPolicy(
-        id: LinkID(1), keyID: LinkKeyID(2), methods: .read, path: .exact(Array("photos/a".utf8)),
+    private static let policy = SignedURLPolicy(
+        id: SignedURLID(1), keyID: URLKeyID(2), methods: .read,
+        path: .exact(Array("photos/a".utf8)),
         notBeforeSeconds: 3, expirySeconds: 4,
-        epochs: LinkEpochs(bucket: Epoch(5), creator: Epoch(6))
+        epochs: URLEpochs(bucket: Epoch(5), creator: Epoch(6))
     )
 
     private static func unwrap<Value>(_ value: Value?) -> Value {
@@ -90,10 +91,10 @@ import Wire
         Sample("make bucket key", GenerateBucketKeyRequest(bucket: Self.bucket)),
         Sample("wrapped key", WrappedKey(bytes: [1, 2, 3])),
         Sample("held master keys", HeldMasterKeys(ids: Self.masterKeys)),
-        Sample("sign link", SignLinkRequest(policies: [Self.policy])),
-        Sample("signed", SignLinkResponse.signed(queries: ["a=b"])),
-        Sample("no link key", SignLinkResponse.noKey),
-        Sample("unsound", SignLinkResponse.invalidPolicy),
+        Sample("sign link", SignURLRequest(policies: [Self.policy])),
+        Sample("signed", SignURLResponse.signed(queries: ["a=b"])),
+        Sample("no URL signing key", SignURLResponse.noKey),
+        Sample("unsound", SignURLResponse.invalidPolicy),
     ]
 
     private static let masterKeys = [

@@ -62,7 +62,7 @@ import Wire
             let envelope = RaftEnvelope(
                 items: Array(items.prefix(count)), space: .exhausted,
                 clock: count == 1 ? nil : clock,
-                link: count == 1 ? nil : LinkReport(quality: .unsteady, isWellConnected: true),
+                link: count == 1 ? nil : PeerLinkReport(quality: .unsteady, isWellConnected: true),
                 claims: Array(repeating: Self.claim, count: count))
             let read = try RaftEnvelope(decoding: envelope.encoded)
             #expect(read.clock == envelope.clock)

@@ -83,7 +83,7 @@ final class MetaWorld: Sendable {
             firstAccessKey: AccessKey(
                 id: try #require(AccessKeyID("key")), owner: try #require(OwnerID("root")),
                 state: .active, wrappedSecret: [1]),
-            linkKey: LinkKey(
+            urlKey: URLKey(
                 id: "1", algorithm: .ed25519, publicKey: [2], wrappedPrivateKey: [3]),
             nodes: zip(nodes, descriptors).map { node, descriptor in
                 NodeRecord(

@@ -10,11 +10,11 @@ import Wire
         let bootstrap = try SystemTests.bootstrap()
         let commands: [any Command] = [
             OpenSession(client),
-            create(photos), DeleteBucket(photos), RaiseLinkEpoch(of: photos),
+            create(photos), DeleteBucket(photos), RaiseURLEpoch(of: photos),
             SetCrossOrigin(bucket: photos, rules: [CrossOriginTests.rule]),
             SetBucketSetting(bucket: photos, setting: .policy, value: [1, 2]),
             SetBucketSetting(bucket: photos, setting: .tags, value: nil),
-            RevokeLink(bucket: photos, link: RevokedLink(expirySeconds: 5, number: 4)),
+            RevokeSignedURL(bucket: photos, url: RevokedURL(expirySeconds: 5, number: 4)),
             put("a", if: .matches(tag("x"))),
             put("b", chunks: [chunk(1), chunk(2, holders: [NodeID(3)])]),
             copy("b", VersionID(rawValue: 5), to: "c", attributes: ObjectAttributes()),
@@ -48,11 +48,11 @@ import Wire
             RaiseClusterVersion(to: ClusterVersion(2)),
             SetLayout(expected: .none, layout: bootstrap.layout),
             SetGroupTable(expected: 0, table: bootstrap.groupTable),
-            AddLinkKey(bootstrap.linkKey), RemoveLinkKey(id: "link-1"),
-            AddLinkKey(
-                LinkKey(
+            AddURLKey(bootstrap.urlKey), RemoveURLKey(id: "link-1"),
+            AddURLKey(
+                URLKey(
                     id: "K2", algorithm: .rsa, publicKey: [1], wrappedPrivateKey: [],
-                    grant: LinkKeyGrant(
+                    grant: URLKeyGrant(
                         owner: alice, prefixes: ["photos/", "photos/a/"], onlySHA256: true))),
             SetWrappingKey(
                 generation: 4, key: MasterKeyTests.masterKey(7),
@@ -60,7 +60,7 @@ import Wire
             RewrapSecrets(
                 [
                     SecretLocation.bucket(photos), .accessKey(bootstrap.firstAccessKey.id),
-                    .linkKey("1"), .firstAccessKey(bootstrap.firstAccessKey.id),
+                    .urlKey("1"), .firstAccessKey(bootstrap.firstAccessKey.id),
                 ].map { RewrappedSecret(place: $0, old: [1, 2], new: [3]) }),
             RetireMasterKey(key: MasterKeyTests.masterKey(6), tableVersion: 9),
         ]
@@ -119,11 +119,11 @@ import Wire
             CommandResult(FollowLayout.Outcome.layoutChanged(current: LayoutVersion(2))),
             CommandResult(SetGroupTable.Outcome.groupTableSet(version: 3)),
             CommandResult(SetGroupTable.Outcome.groupTableChanged(current: 4)),
-            CommandResult(RevokeLink.Outcome.linkRevoked),
-            CommandResult(RaiseLinkEpoch.Outcome.linkEpochRaised(VersionID(rawValue: 9))),
-            CommandResult(AddLinkKey.Outcome.linkKeyAdded),
-            CommandResult(AddLinkKey.Outcome.linkKeyTaken),
-            CommandResult(RemoveLinkKey.Outcome.linkKeyRemoved),
+            CommandResult(RevokeSignedURL.Outcome.urlRevoked),
+            CommandResult(RaiseURLEpoch.Outcome.urlEpochRaised(VersionID(rawValue: 9))),
+            CommandResult(AddURLKey.Outcome.urlKeyAdded),
+            CommandResult(AddURLKey.Outcome.urlKeyTaken),
+            CommandResult(RemoveURLKey.Outcome.urlKeyRemoved),
             CommandResult(CreateBucket.Outcome.wrongMasterKey),
             CommandResult(SetWrappingKey.Outcome.wrappingKeySet(generation: 2)),
             CommandResult(SetWrappingKey.Outcome.wrappingKeyKept(generation: 3)),
@@ -169,10 +169,10 @@ import Wire
         ClusterQuery(),
         TablesQuery(known: TableVersions(layout: LayoutVersion(3), groupTable: 4, nodes: 5)),
         EnrollmentQuery(NodeID(9)),
-        NodesQuery(), GroupTableQuery(), LinkKeysQuery(),
+        NodesQuery(), GroupTableQuery(), URLKeysQuery(),
         DeletionsQuery(
             ListDeletions(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true)),
-        ChunkStatesQuery([chunkKey(1), chunkKey(2)]), RevokedLinksQuery(of: photos),
+        ChunkStatesQuery([chunkKey(1), chunkKey(2)]), RevokedURLsQuery(of: photos),
         RepairLedgerQuery(),
         PendingCopiesQuery(ListPendingCopies(node: NodeID(3), after: nil, limit: 9)),
         HoldingsQuery(ListHoldings(node: NodeID(3), after: chunkKey(1), limit: 9)),
@@ -196,7 +196,7 @@ import Wire
         let bucket = Bucket(
             name: photos, version: VersionID(rawValue: 5), owner: alice,
             created: Timestamp(milliseconds: 1), wrappedKey: [1],
-            links: BucketLinks(
+            revocations: URLRevocationState(
                 epoch: VersionID(rawValue: 6), revision: VersionID(rawValue: 7), revokedCount: 1))
         return [
             .slotNotOwned(Epoch(1)), .absent, .noSuchBucket,
@@ -243,9 +243,10 @@ import Wire
                     to: ObjectsQuery.self)),
             .found(
                 AnyAnswer(
-                    RevokedLinks(
-                        links: bucket.links, revoked: [RevokedLink(expirySeconds: 5, number: 4)]),
-                    to: RevokedLinksQuery.self)),
+                    RevokedURLs(
+                        revocations: bucket.revocations,
+                        revoked: [RevokedURL(expirySeconds: 5, number: 4)]),
+                    to: RevokedURLsQuery.self)),
             .found(AnyAnswer(bootstrap.firstAccessKey, to: AccessKeyQuery.self)),
             .found(
                 AnyAnswer(
@@ -270,7 +271,7 @@ import Wire
             .found(AnyAnswer(bootstrap.nodes, to: NodesQuery.self)),
             EnrollmentTests.answer(bootstrap.nodes[0]),
             .found(AnyAnswer(bootstrap.groupTable, to: GroupTableQuery.self)),
-            .found(AnyAnswer([bootstrap.linkKey], to: LinkKeysQuery.self)),
+            .found(AnyAnswer([bootstrap.urlKey], to: URLKeysQuery.self)),
             .found(AnyAnswer([1, 2, 3], to: ConfigurationQuery.self)),
             .found(AnyAnswer([1, 2], to: BucketSettingQuery.self)),
             .found(

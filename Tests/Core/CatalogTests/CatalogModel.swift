@@ -116,14 +116,14 @@ struct CatalogModel {
             return CommandResult(SetVersionExpiry.Outcome.versioningSet)
         case let delete as DeleteVersion: return self.delete(delete)
         case let expire as ExpireVersions: return self.expire(expire, at: time)
-        case let revoke as RevokeLink:
+        case let revoke as RevokeSignedURL:
             return self.buckets[revoke.bucket] == nil
-                ? CommandResult(RevokeLink.Outcome.noSuchBucket)
-                : CommandResult(RevokeLink.Outcome.linkRevoked)
-        case let raise as RaiseLinkEpoch:
+                ? CommandResult(RevokeSignedURL.Outcome.noSuchBucket)
+                : CommandResult(RevokeSignedURL.Outcome.urlRevoked)
+        case let raise as RaiseURLEpoch:
             return self.buckets[raise.bucket] == nil
-                ? CommandResult(RaiseLinkEpoch.Outcome.noSuchBucket)
-                : CommandResult(RaiseLinkEpoch.Outcome.linkEpochRaised(version))
+                ? CommandResult(RaiseURLEpoch.Outcome.noSuchBucket)
+                : CommandResult(RaiseURLEpoch.Outcome.urlEpochRaised(version))
         case let put as PutObject: return self.put(put, as: version, at: time)
         case let copy as CopyObject: return self.copy(copy, as: version, at: time)
         case let delete as DeleteObject:

@@ -28,14 +28,14 @@ import Wire
         #expect(try group.view.bucket(photos)?.crossOrigin == [])
     }
 
-    @Test func `revoking links and setting CORS rules don't affect each other`() throws {
+    @Test func `revoking URLs and setting CORS rules don't affect each other`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(Self.set([Self.rule]))
-        try group.send(RaiseLinkEpoch(of: photos))
-        let links = try group.view.bucket(photos)?.links
+        try group.send(RaiseURLEpoch(of: photos))
+        let revocations = try group.view.bucket(photos)?.revocations
         #expect(try group.view.bucket(photos)?.crossOrigin == [Self.rule])
         try group.send(Self.set([]))
-        #expect(try group.view.bucket(photos)?.links == links)
+        #expect(try group.view.bucket(photos)?.revocations == revocations)
     }
 
     @Test func `oversized rules are rejected when decoded`() throws {

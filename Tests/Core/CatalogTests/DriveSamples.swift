@@ -92,22 +92,22 @@ enum DriveSamples {
         return create
     }
 
-    private static var limitedLink: CreateDriveLink {
-        var create = CreateDriveLink(UsersTests.token(5), to: path("c"), in: drive, by: subject)
+    private static var limitedLink: CreateShareLink {
+        var create = CreateShareLink(UsersTests.token(5), to: path("c"), in: drive, by: subject)
         create.options.role = .uploader
         create.options.maxDownloads = 3
         create.encryptedSecret = [1, 2, 3]
         return create
     }
 
-    private static var changedLink: ChangeDriveLink {
-        var changes = LinkChanges()
+    private static var changedLink: ChangeShareLink {
+        var changes = ShareLinkChanges()
         changes.label = "for all"
         changes.role = .editor
         changes.lifetimeSeconds = .value(60)
         changes.password = .value(UsersTests.password)
         changes.maxDownloads = NewSetting.none
-        return ChangeDriveLink(UsersTests.token(5), in: drive, by: subject, changes)
+        return ChangeShareLink(UsersTests.token(5), in: drive, by: subject, changes)
     }
 
     private static var transfers: [AnyCommand] {
@@ -279,7 +279,7 @@ enum DriveSamples {
             AnyCommand(EmptyTrash(of: drive, by: ada)),
             AnyCommand(DeleteFileVersions(revision...revision, of: deep, in: drive, by: ada)),
             AnyCommand(
-                RevokeNestedLinks(
+                RevokeNestedShareLinks(
                     below: DriveItem(ItemNumber(rawValue: 2), in: drive), by: ada, start: [1])),
             AnyCommand(
                 DeriveUserSession(
@@ -299,10 +299,10 @@ enum DriveSamples {
             AnyCommand(RecordShare(notice)), AnyCommand(ConfirmNotice(notice)),
             AnyCommand(AnswerShare(notice.item, by: notice.recipient, isDeclined: true)),
             AnyCommand(
-                CreateDriveLink(
+                CreateShareLink(
                     UsersTests.token(3), to: path("c"), in: drive, by: ada, label: "for you",
                     lifetimeSeconds: 3_600, password: UsersTests.password)),
-            AnyCommand(DeleteDriveLink(UsersTests.token(3), in: drive, by: ada)),
+            AnyCommand(DeleteShareLink(UsersTests.token(3), in: drive, by: ada)),
             AnyCommand(DeleteOwnAccessKey(unwrap(AccessKeyID("HF1")), of: ada.owner)),
             AnyCommand(RemoveUser(user("bob"), newOwner: ada)),
         ] + InboxTests.samples + self.transfers + self.locks + [
@@ -318,7 +318,7 @@ enum DriveSamples {
             CommandResult(ExpireRows.Outcome.rowsExpired),
             CommandResult(DriveOutcome.itemChanged(item)),
             CommandResult(DeleteFileVersions.Outcome.fileVersionsDeleted(count: 2, next: revision)),
-            CommandResult(RevokeNestedLinks.Outcome.nestedLinksRevoked(next: [1])),
+            CommandResult(RevokeNestedShareLinks.Outcome.nestedLinksRevoked(next: [1])),
         ]
             + DriveRefusal.allCases.map { CommandResult(DriveOutcome.driveRefused($0)) }
     }
@@ -350,10 +350,10 @@ enum DriveSamples {
         AnyQuery(GrantsQuery(on: deep, in: drive, for: ada)),
         AnyQuery(GrantsQuery(on: nil, in: drive, for: ada)),
         AnyQuery(SharesQuery(with: ada, after: KeySuffix([1]))),
-        AnyQuery(DriveLinkQuery(UsersTests.token(3), in: ada.slot)),
-        AnyQuery(DriveLinksQuery(to: deep, in: drive, for: ada)),
-        AnyQuery(AllDriveLinksQuery(in: drive, for: ada)),
-        AnyQuery(NestedLinksQuery(below: DriveItem(.root, in: drive), for: ada, start: [1])),
+        AnyQuery(ShareLinkQuery(UsersTests.token(3), in: ada.slot)),
+        AnyQuery(ShareLinksQuery(to: deep, in: drive, for: ada)),
+        AnyQuery(AllShareLinksQuery(in: drive, for: ada)),
+        AnyQuery(NestedShareLinksQuery(below: DriveItem(.root, in: drive), for: ada, start: [1])),
         AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamQuery(user("design"))),
         AnyQuery(TeamsQuery(after: user("design"))), AnyQuery(JobsQuery(of: ada)),
         AnyQuery(MountsQuery(of: ada)), AnyQuery(InboxQuery(of: ada)),
@@ -383,7 +383,7 @@ enum DriveSamples {
         try world.change(
             SetGrant(.viewer, to: user("bob"), on: path("Ä"), in: world.drive, by: ada))
         try world.change(
-            CreateDriveLink(UsersTests.token(3), to: path("Ä"), in: world.drive, by: ada))
+            CreateShareLink(UsersTests.token(3), to: path("Ä"), in: world.drive, by: ada))
         try world.send(SetTwoFactor(self.twoFactor, of: ada))
         try world.send(RecordAudit([self.auditEntry(by: ada)], in: world.drive))
         try world.send(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0)))
@@ -421,10 +421,10 @@ enum DriveSamples {
                 AnyQuery(ActivityQuery(of: DriveItem(.root, in: world.drive), for: ada)),
                 AnyQuery(GrantsQuery(on: nil, in: world.drive, for: ada)),
                 AnyQuery(SharesQuery(with: ada)), AnyQuery(InboxQuery(of: ada)),
-                AnyQuery(DriveLinkQuery(UsersTests.token(3), in: ada.slot)),
-                AnyQuery(DriveLinksQuery(to: path("Ä"), in: world.drive, for: ada)),
-                AnyQuery(AllDriveLinksQuery(in: world.drive, for: ada)),
-                AnyQuery(NestedLinksQuery(below: DriveItem(.root, in: world.drive), for: ada)),
+                AnyQuery(ShareLinkQuery(UsersTests.token(3), in: ada.slot)),
+                AnyQuery(ShareLinksQuery(to: path("Ä"), in: world.drive, for: ada)),
+                AnyQuery(AllShareLinksQuery(in: world.drive, for: ada)),
+                AnyQuery(NestedShareLinksQuery(below: DriveItem(.root, in: world.drive), for: ada)),
                 AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamsQuery()),
                 AnyQuery(AccountPolicyQuery()),
                 AnyQuery(JobsQuery(of: ada)), AnyQuery(MountsQuery(of: ada)),

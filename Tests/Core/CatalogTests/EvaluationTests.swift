@@ -92,7 +92,7 @@ import Wire
         let entry = RowEntry(
             time: Timestamp(milliseconds: 7), batch: batch,
             invalidations: [
-                .object(name, key("k")), .bucket(name), .drive(name), .access(name), .linkKeys,
+                .object(name, key("k")), .bucket(name), .drive(name), .access(name), .urlKeys,
                 .slots(slots),
             ])
         #expect(try RowEntry(decoding: entry.encoded) == entry)

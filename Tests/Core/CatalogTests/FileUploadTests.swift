@@ -149,10 +149,10 @@ import Wire
     func `a file request that goes with its folder releases its quota`(isPurged: Bool) throws {
         let world = try DriveWorld(quotaBytes: 9)
         let folder = try world.change(world.makeFolder(path("in"))).item.number
-        var create = CreateDriveLink(UsersTests.token(1), to: path("in"), in: world.drive, by: ada)
+        var create = CreateShareLink(UsersTests.token(1), to: path("in"), in: world.drive, by: ada)
         create.options.role = .uploader
         try world.change(create)
-        let link = unwrap(try world.query(DriveLinkQuery(create.token, in: ada.slot)).found)
+        let link = unwrap(try world.query(ShareLinkQuery(create.token, in: ada.slot)).found)
         var plan = self.plan
         plan.fingerprint = link.uploadPrefix + [UInt8](repeating: 0, count: 24)
         _ = try self.open(plan, path("in/a"), world)
@@ -161,7 +161,7 @@ import Wire
         if isPurged {
             try world.change(PurgeItem(folder, in: world.drive, by: ada))
         } else {
-            try world.send(RevokeNestedLinks(below: link.item, by: ada))
+            try world.send(RevokeNestedShareLinks(below: link.item, by: ada))
         }
         try world.change(world.put(path("b"), size: 9))
     }

@@ -6,9 +6,9 @@ import Testing
     /// Commands that sign in, lower or revoke access, or that reading needs afterwards.
     private static let accessCommands: Set = [
         "CreateUserSession", "TouchUserSession", "OpenSession", "SetMounts", "CountDownload",
-        "SetGrant", "RecordShare", "ConfirmNotice", "AnswerShare", "ChangeDriveLink",
+        "SetGrant", "RecordShare", "ConfirmNotice", "AnswerShare", "ChangeShareLink",
         "SetMembership", "SetTeamMember", "ChangeUser", "SetPassword", "InviteUser",
-        "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseLinkEpoch",
+        "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseURLEpoch",
         "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "SetNodeAddress",
         "RecordNotification", "ConfirmNotification", "MarkNotificationsRead",
         "FenceWriter",

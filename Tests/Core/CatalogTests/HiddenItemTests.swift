@@ -148,10 +148,10 @@ import Testing
             try world.send(ConfirmNotice(notice))
         }
         let token = UsersTests.token(1)
-        try world.change(CreateDriveLink(token, to: path("open"), in: world.drive, by: ada))
+        try world.change(CreateShareLink(token, to: path("open"), in: world.drive, by: ada))
         let folder = try world.change(world.delete(path("open"))).item
         try world.change(PurgeItem(folder.number, in: world.drive, by: ada))
-        #expect(try world.query(DriveLinkQuery(token, in: ada.slot)).found == nil)
+        #expect(try world.query(ShareLinkQuery(token, in: ada.slot)).found == nil)
         let notices = try world.group.view.shareNotices(limit: 9)
         #expect(notices.map(\.recipient) == [self.bob] && notices.allSatisfy { $0.role == nil })
     }

@@ -187,7 +187,7 @@ extension DriveWorld {
                 SetGrant(.viewer, to: user("bob"), on: path("new"), in: world.drive, by: ada))
         case "link":
             try world.change(
-                CreateDriveLink(UsersTests.token(1), to: path("new"), in: world.drive, by: ada))
+                CreateShareLink(UsersTests.token(1), to: path("new"), in: world.drive, by: ada))
         default: try world.pass(days: 1)
         }
         let saved = try world.change(world.move(path("new"), to: path("doc"), replaces: true))
@@ -254,22 +254,23 @@ extension DriveWorld {
             let name = "\(number % 2 == 0 ? "moved/deep" : "stays")/\(number)"
             try world.save(name, 1)
             try world.change(
-                CreateDriveLink(
+                CreateShareLink(
                     UsersTests.token(UInt8(number)), to: path(name), in: world.drive, by: ada))
         }
         let moved = DriveItem(unwrap(try world.item(path("moved"))).number, in: world.drive)
-        #expect(try world.send(RevokeNestedLinks(below: moved, by: ada)) == .forbidden)
+        #expect(try world.send(RevokeNestedShareLinks(below: moved, by: ada)) == .forbidden)
         try world.change(world.delete(path("moved")))
-        #expect(try world.send(RevokeNestedLinks(below: moved, by: user("bob"))) == .forbidden)
+        #expect(try world.send(RevokeNestedShareLinks(below: moved, by: user("bob"))) == .forbidden)
         var (start, pages) = ([UInt8](), 0)
         repeat {
-            let outcome = try world.send(RevokeNestedLinks(below: moved, by: ada, start: start))
+            let outcome = try world.send(
+                RevokeNestedShareLinks(below: moved, by: ada, start: start))
             guard case .nestedLinksRevoked(let next) = outcome else { throw DriveWorld.Refused() }
             (start, pages) = (next, pages + 1)
         } while !start.isEmpty
         #expect(pages > 1)
         for number in 0..<250 {
-            let link = DriveLinkQuery(UsersTests.token(UInt8(number)), in: ada.slot)
+            let link = ShareLinkQuery(UsersTests.token(UInt8(number)), in: ada.slot)
             #expect(try (world.query(link).found == nil) == (number % 2 == 0))
         }
     }

@@ -121,11 +121,11 @@ private final class LargestAnswers {
         try self.page(AuditQuery(of: drive, for: ada), hasMore: \.hasMore)
         try self.page(GrantsQuery(on: file, in: drive, for: ada), hasMore: \.hasMore)
         try self.page(SharesQuery(with: self.rows.team), hasMore: \.hasMore)
-        try self.page(AllDriveLinksQuery(in: drive, for: ada), hasMore: \.hasMore)
-        try self.page(NestedLinksQuery(below: item, for: ada), hasMore: \.links.hasMore)
+        try self.page(AllShareLinksQuery(in: drive, for: ada), hasMore: \.hasMore)
+        try self.page(NestedShareLinksQuery(below: item, for: ada), hasMore: \.links.hasMore)
         try self.list(ActivityQuery(of: item, for: ada), limit: 50) { $0.count }
         try self.list(
-            DriveLinksQuery(to: file, in: drive, for: ada), limit: CatalogLimits.linksPerItem
+            ShareLinksQuery(to: file, in: drive, for: ada), limit: CatalogLimits.linksPerItem
         ) { $0.count }
         let locks = LocksQuery(path("locked"), in: drive, for: ada, at: self.rows.world.group.time)
         try self.list(locks, limit: CatalogLimits.locksPerDrive) { $0.below.count }
@@ -144,7 +144,7 @@ private final class LargestAnswers {
             ManifestPartsQuery(
                 upload.id.manifest, in: photos, from: .min, limit: CatalogLimits.partRowsPerPage),
             hasMore: \.hasMore)
-        try self.list(RevokedLinksQuery(of: photos), limit: CatalogLimits.revokedLinksPerBucket) {
+        try self.list(RevokedURLsQuery(of: photos), limit: CatalogLimits.revokedURLsPerBucket) {
             $0.revoked.count
         }
     }
@@ -166,7 +166,7 @@ private final class LargestAnswers {
         try self.list(ChunkStatesQuery(Array(repeating: chunkKey(1), count: limit)), limit: limit) {
             $0.count
         }
-        try self.list(LinkKeysQuery(), limit: CatalogLimits.linkKeys, in: system) { $0.count }
+        try self.list(URLKeysQuery(), limit: CatalogLimits.urlKeys, in: system) { $0.count }
         // Only an operator adds nodes.
         let known = TableVersions(layout: .none, groupTable: 0, nodes: 0)
         try self.list(NodesQuery(), limit: 200, in: system) { $0.count }
@@ -178,7 +178,7 @@ private final class LargestAnswers {
     /// The queries that list nothing. They look up a fixed number of rows.
     private static let lookups = """
         AccessKey AccountPolicy Applied Bucket BucketSetting Cluster Configuration
-        DeduplicatedChunks Drive DriveLink EmailClaim Enrollment Favorites FileUpload GroupTable
+        DeduplicatedChunks Drive ShareLink EmailClaim Enrollment Favorites FileUpload GroupTable
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version

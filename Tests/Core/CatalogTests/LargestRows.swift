@@ -120,7 +120,7 @@ struct LargestRows {
         let (file, token) = (ItemPath(from: self.files[0]), UsersTests.token(3))
         try self.world.change(
             SetGrant(.viewer, to: self.team, on: file, in: self.drive, by: self.writer))
-        var link = CreateDriveLink(
+        var link = CreateShareLink(
             token, to: file, in: self.drive, by: self.writer, label: Self.label,
             lifetimeSeconds: 60, password: UsersTests.password)
         (link.title, link.encryptedSecret) = (Self.label, Self.bytes(128))
@@ -221,7 +221,7 @@ struct LargestRows {
         try self.group.apply(
             operation: PlaceChunks(layout: LayoutVersion(1), uncounted: [], chunks: placed))
         try self.world.send(
-            RevokeLink(bucket: photos, link: RevokedLink(expirySeconds: 1 << 30, number: 1)))
+            RevokeSignedURL(bucket: photos, url: RevokedURL(expirySeconds: 1 << 30, number: 1)))
         let rule = CrossOriginRule(
             origins: [Self.text(200), Self.text(200), Self.text(200)], methods: ["GET"])
         try self.world.send(
@@ -242,14 +242,14 @@ struct LargestRows {
             address: Self.text(CatalogLimits.addressBytes), roles: .cache, cacheSite: site)
         #expect(try self.system.apply(operation: RegisterNode(node)) == .nodeRegistered)
         let prefix = Self.text(63) + "/" + Self.text(CatalogLimits.objectKeyBytes.upperBound)
-        let key = LinkKey(
-            id: Self.text(CatalogLimits.linkKeyIDBytes.upperBound), algorithm: .rsa,
+        let key = URLKey(
+            id: Self.text(CatalogLimits.urlKeyIDBytes.upperBound), algorithm: .rsa,
             publicKey: Self.bytes(CatalogLimits.publicKeyBytes), wrappedPrivateKey: [],
-            grant: LinkKeyGrant(
+            grant: URLKeyGrant(
                 owner: alice,
-                prefixes: Array(repeating: prefix, count: CatalogLimits.linkKeyPrefixes),
+                prefixes: Array(repeating: prefix, count: CatalogLimits.urlKeyPrefixes),
                 onlySHA256: true))
-        #expect(try self.system.apply(operation: AddLinkKey(key)) == .linkKeyAdded)
+        #expect(try self.system.apply(operation: AddURLKey(key)) == .urlKeyAdded)
     }
 }
 

@@ -124,7 +124,7 @@ import Wire
                     rewrap(.bucket(photos), 9, by: Self.new),
                     rewrap(.bucket(photos), 1, by: Self.other),
                     rewrap(.bucket(self.otherBucket), 1, by: Self.new),
-                    rewrap(.linkKey("1"), 1, by: Self.new),
+                    rewrap(.urlKey("1"), 1, by: Self.new),
                     rewrap(.firstAccessKey(id), 2, by: Self.new),
                     rewrap(.accessKey(id), 1, by: Self.new),
                 ])) == .secretsRewrapped(count: 0))
@@ -147,12 +147,12 @@ import Wire
         let group = CatalogGroup(.system)
         let bootstrap = try SystemTests.bootstrap()
         let first = Self.key("AKIDFIRST", Self.envelope(Self.old, 1))
-        let link = LinkKey(
+        let link = URLKey(
             id: "1", algorithm: .ed25519, publicKey: [3],
             wrappedPrivateKey: Self.envelope(Self.old, 2))
         try group.apply(
             operation: Bootstrap(
-                cluster: bootstrap.cluster, firstAccessKey: first, linkKey: link,
+                cluster: bootstrap.cluster, firstAccessKey: first, urlKey: link,
                 nodes: bootstrap.nodes, layout: bootstrap.layout,
                 groupTable: bootstrap.groupTable))
         var keys = try group.view.masterKeys()
@@ -166,12 +166,13 @@ import Wire
                 == .wrappingKeySet(generation: 1))
         #expect(try group.apply(operation: retire) == .masterKeyNeeded)
         #expect(try group.apply(operation: FinishBootstrap()) == .bootstrapFinished)
-        #expect(try group.apply(operation: retire) == .masterKeyNeeded, "the link key is left")
+        #expect(
+            try group.apply(operation: retire) == .masterKeyNeeded, "the URL signing key is left")
         #expect(
             try group.apply(
                 operation: RewrapSecrets([
                     RewrappedSecret(
-                        place: .linkKey("1"), old: link.wrappedPrivateKey,
+                        place: .urlKey("1"), old: link.wrappedPrivateKey,
                         new: Self.envelope(Self.new, 7))
                 ])) == .secretsRewrapped(count: 1))
         let older = RetireMasterKey(key: Self.old, tableVersion: version - 1)
@@ -184,7 +185,7 @@ import Wire
         #expect(
             try group.apply(operation: keys.rotation(to: Self.old))
                 == .wrappingKeyKept(generation: 1))
-        #expect(try group.apply(operation: AddLinkKey(first.asLinkKey)) == .wrongMasterKey)
+        #expect(try group.apply(operation: AddURLKey(first.asURLKey)) == .wrongMasterKey)
         #expect(try CatalogGroup().apply(operation: retire) == .refused(.wrongGroup))
     }
 
@@ -266,9 +267,9 @@ import Wire
 }
 
 extension AccessKey {
-    /// A link key with the same secret.
-    fileprivate var asLinkKey: LinkKey {
-        LinkKey(
+    /// A URL signing key with the same secret.
+    fileprivate var asURLKey: URLKey {
+        URLKey(
             id: "2", algorithm: .ed25519, publicKey: [3], wrappedPrivateKey: self.wrappedSecret)
     }
 }

@@ -61,11 +61,11 @@ struct RandomOperations {
         case 15...20: return self.putPart(model)
         case 21...23: return self.completeUpload(model)
         case 24, 25:
-            let link = RevokedLink(
+            let link = RevokedURL(
                 expirySeconds: Int64(self.number(1_000...1_500)),
                 number: UInt64(self.number(0...9)))
-            return AnyCommand(RevokeLink(bucket: bucket, link: link))
-        case 26: return AnyCommand(RaiseLinkEpoch(of: bucket))
+            return AnyCommand(RevokeSignedURL(bucket: bucket, url: link))
+        case 26: return AnyCommand(RaiseURLEpoch(of: bucket))
         case 27:
             let rules = (0..<self.number(0...2)).map {
                 CrossOriginRule(id: "\($0)", origins: ["*"], methods: ["GET"])

@@ -51,7 +51,7 @@ import Wire
         let managers = try Self.commands(allowedTo: .manager)
         #expect(
             try managers.subtracting(Self.commands(allowedTo: .editor)) == [
-                "SetGrant", "CreateDriveLink", "ChangeDriveLink", "DeleteDriveLink", "PurgeItem",
+                "SetGrant", "CreateShareLink", "ChangeShareLink", "DeleteShareLink", "PurgeItem",
                 "EmptyTrash", "DeleteFileVersions",
             ])
         let all = try CatalogFormatTests.operations().map(\.command).filter {
@@ -65,15 +65,15 @@ import Wire
         let inside = try world.change(world.makeFolder(path("in"))).item.number
         let outside = try world.change(world.makeFolder(path("out"))).item.number
         let token = UsersTests.token(3)
-        try world.change(CreateDriveLink(token, to: path("out"), in: world.drive, by: ada))
+        try world.change(CreateShareLink(token, to: path("out"), in: world.drive, by: ada))
         var session = Subject(ada)
         session.scope = AccessScope(.manager, on: DriveItem(inside, in: world.drive))
-        #expect(try world.send(DeleteDriveLink(token, in: world.drive, by: session)) == .noSuchLink)
+        #expect(try world.send(DeleteShareLink(token, in: world.drive, by: session)) == .noSuchLink)
         try world.change(world.delete(path("out")))
         let deleted = DriveItem(outside, in: world.drive)
-        #expect(try world.send(RevokeNestedLinks(below: deleted, by: session)) == .forbidden)
+        #expect(try world.send(RevokeNestedShareLinks(below: deleted, by: session)) == .forbidden)
         session.scope = AccessScope(.editor, on: DriveItem(.root, in: world.drive))
-        #expect(try world.send(RevokeNestedLinks(below: deleted, by: session)) != .forbidden)
+        #expect(try world.send(RevokeNestedShareLinks(below: deleted, by: session)) != .forbidden)
     }
 
     @Test func `an administrator's old session may propose only what any user's may`() throws {

@@ -203,12 +203,12 @@ import Testing
         try world.change(world.put(path("a")))
         func make(_ number: UInt8, seconds: UInt32?) throws {
             try world.change(
-                CreateDriveLink(
+                CreateShareLink(
                     UsersTests.token(number), to: path("a"), in: world.drive, by: ada,
                     lifetimeSeconds: seconds))
         }
         func opens(_ number: UInt8) throws -> Bool {
-            try world.query(DriveLinkQuery(UsersTests.token(number), in: ada.slot)).found != nil
+            try world.query(ShareLinkQuery(UsersTests.token(number), in: ada.slot)).found != nil
         }
         try make(1, seconds: 60)
         try make(2, seconds: nil)
@@ -217,15 +217,15 @@ import Testing
         try world.change(world.put(path("b")))
         #expect(try !opens(1) && opens(2))
         try world.expireRows()
-        let links = DriveLinksQuery(to: path("a"), in: world.drive, for: ada)
+        let links = ShareLinksQuery(to: path("a"), in: world.drive, for: ada)
         #expect(try world.query(links).found?.map(\.token) == [UsersTests.token(2)])
-        let all = AllDriveLinksQuery(in: world.drive, for: ada)
+        let all = AllShareLinksQuery(in: world.drive, for: ada)
         #expect(try world.query(all).found?.map(\.token) == [UsersTests.token(2)])
-        #expect(try world.query(AllDriveLinksQuery(in: world.drive, for: self.bob)) == .absent)
+        #expect(try world.query(AllShareLinksQuery(in: world.drive, for: self.bob)) == .absent)
         let token = UsersTests.token(2)
         #expect(
-            try world.send(DeleteDriveLink(token, in: world.drive, by: self.bob)) == .noSuchLink)
-        #expect(try world.send(DeleteDriveLink(token, in: world.drive, by: ada)) == .linkDeleted)
+            try world.send(DeleteShareLink(token, in: world.drive, by: self.bob)) == .noSuchLink)
+        #expect(try world.send(DeleteShareLink(token, in: world.drive, by: ada)) == .linkDeleted)
         #expect(try !opens(2))
     }
 
@@ -234,17 +234,17 @@ import Testing
         try world.change(world.put(path("a")))
         let token = UsersTests.token(1)
         try world.change(
-            CreateDriveLink(
+            CreateShareLink(
                 token, to: path("a"), in: world.drive, by: ada, label: "first",
                 lifetimeSeconds: 60, password: UsersTests.password))
-        func link() throws -> DriveLink? {
-            try world.query(DriveLinkQuery(token, in: ada.slot)).found
+        func link() throws -> ShareLink? {
+            try world.query(ShareLinkQuery(token, in: ada.slot)).found
         }
-        var changes = LinkChanges()
+        var changes = ShareLinkChanges()
         changes.label = "second"
         changes.lifetimeSeconds = NewSetting.none
         changes.maxDownloads = .value(2)
-        let change = ChangeDriveLink(token, in: world.drive, by: ada, changes)
+        let change = ChangeShareLink(token, in: world.drive, by: ada, changes)
         let before = try #require(try link())
         try world.change(change)
         let after = try #require(try link())
@@ -255,10 +255,10 @@ import Testing
         world.group.pass(.seconds(60))
         try world.expireRows()
         #expect(try link() == after)
-        changes = LinkChanges()
+        changes = ShareLinkChanges()
         changes.password = NewSetting.none
         changes.lifetimeSeconds = .value(60)
-        try world.change(ChangeDriveLink(token, in: world.drive, by: ada, changes))
+        try world.change(ChangeShareLink(token, in: world.drive, by: ada, changes))
         #expect(try link()?.password == nil)
         world.group.pass(.seconds(60))
         try world.expireRows()
@@ -270,18 +270,18 @@ import Testing
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let token = UsersTests.token(1)
-        try world.change(CreateDriveLink(token, to: path("a"), in: world.drive, by: ada))
+        try world.change(CreateShareLink(token, to: path("a"), in: world.drive, by: ada))
         try world.change(SetGrant(.editor, to: self.bob, on: path("a"), in: world.drive, by: ada))
-        var changes = LinkChanges()
+        var changes = ShareLinkChanges()
         changes.role = .uploader
         func change(by user: UserName) throws -> DriveOutcome {
-            try world.send(ChangeDriveLink(token, in: world.drive, by: user, changes))
+            try world.send(ChangeShareLink(token, in: world.drive, by: user, changes))
         }
         #expect(try change(by: self.bob) == .driveRefused(.forbidden))
         #expect(try change(by: ada) == .driveRefused(.wrongKind))
         changes.role = .editor
         #expect(try change(by: self.bob) == .driveRefused(.forbidden))
         _ = try change(by: ada)
-        #expect(try world.query(DriveLinkQuery(token, in: ada.slot)).found?.options.role == .editor)
+        #expect(try world.query(ShareLinkQuery(token, in: ada.slot)).found?.options.role == .editor)
     }
 }

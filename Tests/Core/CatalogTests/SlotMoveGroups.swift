@@ -199,7 +199,7 @@ struct SlotMoveGroups {
             TokenHash(
                 sha256: Array(folder.utf8) + Array(repeating: 1, count: 32 - folder.utf8.count)))
         try world.change(
-            CreateDriveLink(link, to: file, in: world.drive, by: Self.user))
+            CreateShareLink(link, to: file, in: world.drive, by: Self.user))
         let slot = Self.user.slot.rawValue
         let login = [UInt8(slot >> 8), UInt8(slot & 0xff)] + link.sha256.prefix(30)
         try world.send(ApproveLogin(unwrap(TokenHash(sha256: login)), by: Self.user))

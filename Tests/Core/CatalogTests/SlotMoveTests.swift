@@ -237,7 +237,7 @@ extension SlotOwnership {
         try group.apply(
             operation: Bootstrap(
                 cluster: bootstrap.cluster, firstAccessKey: bootstrap.firstAccessKey,
-                linkKey: bootstrap.linkKey, nodes: bootstrap.nodes,
+                urlKey: bootstrap.urlKey, nodes: bootstrap.nodes,
                 layout: bootstrap.layout,
                 groupTable: GroupTable(version: 1, dividingSlotsAmong: groups)))
         return group

@@ -23,7 +23,7 @@ import Wire
             firstAccessKey: AccessKey(
                 id: accessKeyID("AKIDFIRST"), owner: alice, state: .active,
                 wrappedSecret: [1, 2]),
-            linkKey: LinkKey(
+            urlKey: URLKey(
                 id: "link-1", algorithm: .ed25519, publicKey: [3], wrappedPrivateKey: [4]),
             nodes: nodes,
             layout: try LayoutBuilder.build(
@@ -85,8 +85,8 @@ import Wire
             try group.view.answer(AnyQuery(GroupTableQuery()))
                 == .found(AnyAnswer(bootstrap.groupTable, to: GroupTableQuery.self)))
         #expect(
-            try group.view.answer(AnyQuery(LinkKeysQuery())).withoutSecrets
-                == .found(AnyAnswer([bootstrap.linkKey.withoutPrivateKey], to: LinkKeysQuery.self)))
+            try group.view.answer(AnyQuery(URLKeysQuery())).withoutSecrets
+                == .found(AnyAnswer([bootstrap.urlKey.withoutPrivateKey], to: URLKeysQuery.self)))
     }
 
     @Test func `only tables newer than the known versions are returned`() throws {
@@ -235,7 +235,7 @@ import Wire
             AnyCommand(CreateAccessKey(bootstrap.firstAccessKey)),
             AnyCommand(DeleteAccessKey(bootstrap.firstAccessKey.id)),
             AnyCommand(SetAccessKeyState(id: bootstrap.firstAccessKey.id, state: .active)),
-            AnyCommand(AddLinkKey(bootstrap.linkKey)), AnyCommand(RemoveLinkKey(id: "1")),
+            AnyCommand(AddURLKey(bootstrap.urlKey)), AnyCommand(RemoveURLKey(id: "1")),
         ]
         let proposers: [CommandProposer] =
             [.operator, .leader, .operator, .edge] + Array(repeating: .operator, count: 5)
@@ -252,32 +252,32 @@ import Wire
         }
     }
 
-    @Test func `link keys can be added and removed, up to their limit`() throws {
+    @Test func `URL signing keys can be added and removed, up to their limit`() throws {
         let group = CatalogGroup(.system)
-        func linkKey(_ number: Int, public byte: UInt8 = 1) -> LinkKey {
-            LinkKey(
+        func urlKey(_ number: Int, public byte: UInt8 = 1) -> URLKey {
+            URLKey(
                 id: "key-\(number)", algorithm: .rsa, publicKey: [byte], wrappedPrivateKey: [2])
         }
-        for number in 0..<CatalogLimits.linkKeys {
-            #expect(try group.apply(operation: AddLinkKey(linkKey(number))) == .linkKeyAdded)
+        for number in 0..<CatalogLimits.urlKeys {
+            #expect(try group.apply(operation: AddURLKey(urlKey(number))) == .urlKeyAdded)
         }
-        #expect(try group.apply(operation: AddLinkKey(linkKey(0))) == .linkKeyAdded)
-        #expect(try group.apply(operation: AddLinkKey(linkKey(0, public: 9))) == .linkKeyTaken)
-        #expect(try group.apply(operation: AddLinkKey(linkKey(1_000))) == .limitReached)
-        #expect(try group.apply(operation: RemoveLinkKey(id: "key-0")) == .linkKeyRemoved)
-        #expect(try group.apply(operation: AddLinkKey(linkKey(1_000))) == .linkKeyAdded)
+        #expect(try group.apply(operation: AddURLKey(urlKey(0))) == .urlKeyAdded)
+        #expect(try group.apply(operation: AddURLKey(urlKey(0, public: 9))) == .urlKeyTaken)
+        #expect(try group.apply(operation: AddURLKey(urlKey(1_000))) == .limitReached)
+        #expect(try group.apply(operation: RemoveURLKey(id: "key-0")) == .urlKeyRemoved)
+        #expect(try group.apply(operation: AddURLKey(urlKey(1_000))) == .urlKeyAdded)
     }
 
-    @Test func `an owner's link key covers only its own prefixes`() throws {
+    @Test func `an owner's URL signing key covers only its own prefixes`() throws {
         let folders = try #require(
-            LinkKeyGrant(owner: alice, prefixes: ["photos/2026/", "music/"]))
+            URLKeyGrant(owner: alice, prefixes: ["photos/2026/", "music/"]))
         for name in ["photos/2026/a", "music/a/b"] { #expect(folders.covers(Array(name.utf8))) }
         for name in ["photos/2026", "photos/2027/a", "musics/a"] {
             #expect(!folders.covers(Array(name.utf8)))
         }
-        #expect(try #require(LinkKeyGrant(owner: alice)).covers(Array("photos/a".utf8)))
+        #expect(try #require(URLKeyGrant(owner: alice)).covers(Array("photos/a".utf8)))
         for prefix in ["photos", "a/", "/", "", "Photos/"] {
-            #expect(LinkKeyGrant(owner: alice, prefixes: [prefix]) == nil)
+            #expect(URLKeyGrant(owner: alice, prefixes: [prefix]) == nil)
         }
     }
 

@@ -197,7 +197,7 @@ import Testing
     @Test func `a download may start over until it has had the whole file`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
-        var create = CreateDriveLink(UsersTests.token(1), to: path("a"), in: world.drive, by: ada)
+        var create = CreateShareLink(UsersTests.token(1), to: path("a"), in: world.drive, by: ada)
         create.options.maxDownloads = 1
         try world.change(create)
         let steps: [CountDownload.Step] = [
@@ -235,7 +235,7 @@ import Testing
     @Test func `a link enforces its download limit`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
-        var create = CreateDriveLink(UsersTests.token(1), to: path("a"), in: world.drive, by: ada)
+        var create = CreateShareLink(UsersTests.token(1), to: path("a"), in: world.drive, by: ada)
         create.options.maxDownloads = 2
         try world.change(create)
         func count(_ ticket: UInt64, _ step: CountDownload.Step, content: UInt64 = 7) throws -> Bool

@@ -64,7 +64,7 @@ import Testing
             #expect(try Self.verified(claim, Self.request(), hash).count == 1)
             let policy = try claim.policy()
             #expect(policy.resource?.text == "https://edge.example.com/b/images/*")
-            func refusal(_ request: CloudFrontRequest) -> LinkRefusal? {
+            func refusal(_ request: CloudFrontRequest) -> SignedURLRefusal? {
                 claim.refusal(of: request, by: policy)
             }
             #expect(refusal(Self.request()) == nil)
@@ -125,7 +125,7 @@ import Testing
         "Key-Pair-Id=K&Signature=AAAA&Expires=99999999999999999999",
     ])
     func `a signature with a missing or repeated parameter is malformed`(query: String) {
-        #expect(throws: LinkRefusal.malformed) { try Self.claim(query: query) }
+        #expect(throws: SignedURLRefusal.malformed) { try Self.claim(query: query) }
     }
 
     // MARK: Policies
@@ -165,7 +165,7 @@ import Testing
     func `a policy with invalid or unknown elements is rejected`(
         text: String, flaw: CloudFrontPolicyError
     ) {
-        #expect(throws: LinkRefusal.invalidPolicy(flaw)) {
+        #expect(throws: SignedURLRefusal.invalidPolicy(flaw)) {
             try CloudFrontPolicy(Array(text.utf8))
         }
     }
@@ -235,8 +235,8 @@ import Testing
                     Array(pieces[Int.random(in: pieces.indices, using: &random)].utf8)
                 }
             }
-            #expect(throws: LinkRefusal.self) { try CloudFrontPolicy(bytes) }
-            do throws(LinkRefusal) {
+            #expect(throws: SignedURLRefusal.self) { try CloudFrontPolicy(bytes) }
+            do throws(SignedURLRefusal) {
                 let query = Array("Key-Pair-Id=K&Signature=".utf8) + bytes
                 _ = try CloudFrontClaim.read(rawQuery: query, cookies: [bytes[...]])
             } catch { #expect(error == .malformed) }

@@ -53,7 +53,7 @@ import Testing
 
     @Test(arguments: [
         ("/b/k", false), ("/b/k?list-type=2", false),
-        // A CloudFront link, which has no access key.
+        // A CloudFront URL, which has no access key.
         ("/b/k?Expires=1&Signature=a&Key-Pair-Id=k", false),
         ("/b/k?AWSAccessKeyId=a", true), ("/b/k?AWSAccessKeyId=&Signature=&Expires=1", true),
         ("/b/k?AWSAccessKeyId=a&Signature=AA%3D%3D&Expires=1", true),

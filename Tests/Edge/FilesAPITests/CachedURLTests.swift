@@ -61,7 +61,7 @@ import Testing
     {
         try APIClient.run(hasAllSlots: true) { _, ben in
             let account = try await RevocationAccount(ben, drive: "ben")
-            for credential in [RevocationProbe.Credential.bucketLink, .cloudFrontURL] {
+            for credential in [RevocationProbe.Credential.bucketURL, .cloudFrontURL] {
                 let probe = try #require(account.probes.first { $0.credential == credential })
                 let url = String(probe.line.dropFirst("GET ".count))
                 try await Self.expectReuse(url, ben)

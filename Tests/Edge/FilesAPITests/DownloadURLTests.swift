@@ -159,14 +159,14 @@ extension APIClient {
     private static func forge(
         _ path: String, as user: String?, on machine: SimulatedNode, _ testbed: Testbed
     ) async -> String? {
-        var draft = LinkPolicy(
-            id: LinkID(0), keyID: LinkKeyID(0), methods: [.read, .write],
+        var draft = SignedURLPolicy(
+            id: SignedURLID(0), keyID: URLKeyID(0), methods: [.read, .write],
             path: .exact(Array(path.utf8)), notBeforeSeconds: 0, expirySeconds: 1 << 40,
-            epochs: LinkEpochs(bucket: Epoch(0), creator: Epoch(0)))
-        draft.user = user.map { LinkUser(name: $0, session: nil) }
+            epochs: URLEpochs(bucket: Epoch(0), creator: Epoch(0)))
+        draft.user = user.map { SignedURLUser(name: $0, session: nil) }
         let reply = await testbed.client.withAccess(on: machine) {
             [draft] access, _, deadline in
-            try await access.metadata.cluster.signLinks([draft], deadline: deadline)
+            try await access.metadata.cluster.signURLs([draft], deadline: deadline)
         }
         guard case .success(.signed(let queries)) = reply else { return nil }
         return queries.first
@@ -186,7 +186,7 @@ extension APIClient {
     }
 
     @Test
-    func `after a stolen node is removed and the link key replaced, nothing that it held signs`()
+    func `after a stolen node is removed and the URL key replaced, nothing that it held signs`()
         throws
     {
         try APIClient.run { _, ben in
@@ -204,7 +204,7 @@ extension APIClient {
             try await cluster.drain(stolen, by: admin)
             try await cluster.remove(cluster.nodeID(of: stolen), isLost: false, by: admin)
             try await cluster.operate { () async throws(OperatorError) in
-                _ = try await admin.rotateLinkKey()
+                _ = try await admin.rotateURLKey()
                 _ = try await admin.revokeKey("1")
             }
             try await ben.wait(.seconds(5))

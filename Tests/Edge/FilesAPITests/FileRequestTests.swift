@@ -10,19 +10,21 @@ import Testing
     private static let otherKey = ["Upload-Key": String(repeating: "o", count: 32)]
 
     @Test func `a file request shows its title, which can be changed`() throws {
-        try LinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkTests.run { ben, plans, visitor, _ in
             let link = try await ben.link(plans, ["role": "uploader", "title": "<b>Offers"])
             let path = link.string("path")
-            expectTrue(try await LinkTests.page(path, visitor).contains("<h1>&lt;b&gt;Offers</h1>"))
+            expectTrue(
+                try await ShareLinkTests.page(path, visitor).contains("<h1>&lt;b&gt;Offers</h1>"))
             let line = "PATCH files/\(plans)/links/\(link.string("id"))"
             try await ben.expect(200, line, ["label": "x"]).has(["title": "<b>Offers"])
             try await ben.expect(200, line, ["title": .null]).has(["title": ""])
-            expectTrue(try await LinkTests.page(path, visitor).contains("<h1>Upload files</h1>"))
+            expectTrue(
+                try await ShareLinkTests.page(path, visitor).contains("<h1>Upload files</h1>"))
         }
     }
 
     @Test func `the sender is credited on the file, its versions and in the activity`() throws {
-        try LinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             for (name, sender) in [("a (2).txt", " Eve\u{202e}\u{1b}\n Ng "), ("a (3).txt", "")] {
                 let form = Form.body(fields: [("sender", sender)], files: [("a.txt", [1])])
@@ -42,7 +44,7 @@ import Testing
     }
 
     @Test func `the second file of a form is stored however long the first took`() throws {
-        try LinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             // One chunk, because simulated nodes keep an uncommitted chunk for only 18 s.
             let form = Form.body(files: [("first", .large(240_000)), ("second", [1])])
@@ -59,7 +61,7 @@ import Testing
     }
 
     @Test func `an upload resumes at any edge, but only for its sender`() throws {
-        try LinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             let content = [UInt8].large((4 << 20) + 5)
             let (first, last) = (Array(content.dropLast(5)), Array(content.suffix(5)))
@@ -100,7 +102,7 @@ import Testing
     }
 
     @Test func `deleting a file request frees the space of its unfinished uploads`() throws {
-        try LinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkTests.run { ben, plans, visitor, _ in
             let link = try await ben.link(plans, ["role": "uploader"])
             let (path, before) = (link.string("path"), try await ben.get("drives").text)
             let file: JSONValue = ["name": "a.txt", "size": .integer((4 << 20) + 5)]
@@ -117,7 +119,7 @@ import Testing
 
     @Test func `a sender can't write to the owner's upload, nor through a link for viewing`() throws
     {
-        try LinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkTests.run { ben, plans, visitor, _ in
             let own = try await ben.expect(201, "POST uploads", ["path": "\(plans)/b", "size": 1])
             let chunk = "?upload=\(own.string("id").dropFirst("ben:".count))&chunk=1"
             for (role, status) in [("uploader", 404), ("viewer", 405)] {

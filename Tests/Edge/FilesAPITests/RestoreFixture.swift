@@ -51,11 +51,11 @@ struct RestoreFixture: Sendable {
             ["secret": "\(self.twoFactorSecret)", "code": self.code(cleo)])
         let key = try await ben.expect(201, "POST access-keys")
         self.accessKey = (key.string("id"), key.string("secret"))
-        let signer = LinkKey(
+        let signer = URLKey(
             id: "K-ben", algorithm: .ecdsaP256,
             publicKey: try #require(Hex.decode(RevocationAccount.signerKey)), wrappedPrivateKey: [],
-            grant: LinkKeyGrant(owner: try #require(OwnerID("ben"))))
-        _ = try await ben.testbed.submit(AnyCommand(AddLinkKey(signer)), in: .system)
+            grant: URLKeyGrant(owner: try #require(OwnerID("ben"))))
+        _ = try await ben.testbed.submit(AnyCommand(AddURLKey(signer)), in: .system)
     }
 
     private mutating func addFiles(of ben: APIClient) async throws {

@@ -164,13 +164,13 @@ struct RevocationAccount: Sendable {
             let link = try await self.sendSigned(
                 "POST", "/f/\(self.bucket)/\(name)?expires-in=600&methods=\(method)")
             let path = try #require(link.document?["path"]?.text, "\(link.text)")
-            self.add(.bucketLink, "\(method) \(path)", [], shape, needsPermission: false)
+            self.add(.bucketURL, "\(method) \(path)", [], shape, needsPermission: false)
         }
-        let signer = LinkKey(
+        let signer = URLKey(
             id: "K-\(self.name)", algorithm: .ecdsaP256,
             publicKey: try #require(Hex.decode(Self.signerKey)),
-            wrappedPrivateKey: [], grant: LinkKeyGrant(owner: try #require(OwnerID(self.name))))
-        _ = try await self.ben.testbed.submit(AnyCommand(AddLinkKey(signer)), in: .system)
+            wrappedPrivateKey: [], grant: URLKeyGrant(owner: try #require(OwnerID(self.name))))
+        _ = try await self.ben.testbed.submit(AnyCommand(AddURLKey(signer)), in: .system)
         self.add(
             .cloudFrontURL,
             "GET /\(self.bucket)/big?\(Self.cloudFrontQuery)&Key-Pair-Id=K-\(self.name)",

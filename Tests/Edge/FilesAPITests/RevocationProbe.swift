@@ -5,7 +5,7 @@ import SimulatedRuntime
 struct RevocationProbe: Sendable {
     enum Credential: Sendable {
         case session, appPassword, password, accessKey, signedURL
-        case shareLink, bucketLink, cloudFrontURL
+        case shareLink, bucketURL, cloudFrontURL
     }
 
     enum Shape: Sendable {
@@ -41,7 +41,7 @@ struct RevocationProbe: Sendable {
 
     /// Whether this is a download of one file, with all credentials in the URL.
     var isCacheable: Bool {
-        [.signedURL, .shareLink, .bucketLink, .cloudFrontURL].contains(self.credential)
+        [.signedURL, .shareLink, .bucketURL, .cloudFrontURL].contains(self.credential)
             && self.line.hasPrefix("GET") && !self.line.hasSuffix("?archive")
     }
 

@@ -119,7 +119,7 @@ import Testing
         _ revocation: Revocation, of user: APIClient, by ada: APIClient
     ) async throws {
         let account = try await Self.account(of: user, for: revocation, by: ada)
-        // Bucket links into a drive are rejected, because they could not be revoked.
+        // Bucket URLs into a drive are rejected, because they could not be revoked.
         let link = try await account.sendSigned(
             "POST", "/f/\(user.name)/a?expires-in=9&methods=PUT")
         #expect(link.status == .badRequest)
@@ -187,7 +187,7 @@ import Testing
     private static func revokeEachCredential(of account: RevocationAccount) async throws {
         let ben = account.ben
         _ = try await ben.testbed.submit(
-            AnyCommand(RemoveLinkKey(id: "K-\(ben.name)")), in: .system)
+            AnyCommand(RemoveURLKey(id: "K-\(ben.name)")), in: .system)
         #expect(
             try await account.sendSigned("POST", "/f/\(account.bucket)?revoke=all", edge: 0).status
                 == .ok)

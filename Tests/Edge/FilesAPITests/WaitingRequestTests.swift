@@ -70,7 +70,7 @@ import Testing
                 let early = try await request.read(for: .milliseconds(1))
                 if early.bytes.isEmpty { waiting.append((probe, request)) }
                 // Only links that are cached may be served during a cut.
-                let mayBeCached = [.bucketLink, .cloudFrontURL].contains(probe.credential)
+                let mayBeCached = [.bucketURL, .cloudFrontURL].contains(probe.credential)
                 #expect(early.bytes.isEmpty || mayBeCached, "\(probe.line): \(early.text)")
             }
             ada.testbed.simulator.network.heal()

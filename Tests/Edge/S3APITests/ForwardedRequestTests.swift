@@ -7,7 +7,7 @@ import Simulation
 import Testing
 
 @Suite struct ForwardedRequestTests {
-    @Test func `signatures and networks of links are checked against what the client sent`() throws
+    @Test func `signatures and networks of URLs are checked against what the client sent`() throws
     {
         var settings = SimulatedClusterSettings()
         settings.edge.publicURL = PublicURL("https://files.example.com")

@@ -8,8 +8,8 @@ import Signing
 import Testing
 
 @Suite struct SignedURLAPITests {
-    private static func read(_ path: String, _ query: String) throws -> NewLinkRequest {
-        try NewLinkRequest(rawPath: Array(path.utf8)[...], rawQuery: Array(query.utf8)[...])
+    private static func read(_ path: String, _ query: String) throws -> NewSignedURLRequest {
+        try NewSignedURLRequest(rawPath: Array(path.utf8)[...], rawQuery: Array(query.utf8)[...])
     }
 
     private static func code<Value>(of work: () throws -> Value) -> String? {
@@ -17,11 +17,11 @@ import Testing
             _ = try work()
             return nil
         } catch {
-            return LinkErrorDocument.code(of: Refusal(of: error))
+            return SignedURLErrorDocument.code(of: Refusal(of: error))
         }
     }
 
-    @Test func `a request for a link is read with its defaults`() throws {
+    @Test func `a request for a signed URL is read with its defaults`() throws {
         let wanted = try Self.read("photos/a%20b.jpg", "expires-in=60")
         #expect(wanted.expiresSeconds == 60)
         #expect(wanted.methods == .read)
@@ -29,14 +29,14 @@ import Testing
         #expect(wanted.bucket.text == "photos")
     }
 
-    @Test func `a request for a link names methods and a prefix`() throws {
+    @Test func `a request for a signed URL names methods and a prefix`() throws {
         let wanted = try Self.read(
             "photos/a/", "expires-in=604800&methods=GET%2CPUT,DELETE&scope=prefix")
         #expect(wanted.methods == [.read, .write, .delete])
         #expect(wanted.path == .prefix(Array("photos/a/".utf8)))
     }
 
-    @Test func `a request for a link can restrict time, network, size and version`() throws {
+    @Test func `a request for a signed URL can restrict time, network, size and version`() throws {
         let wanted = try Self.read(
             "photos/a", "expires-in=60&starts-in=30&network=10.0.0.0%2F8&methods=PUT&body-limit=5")
         #expect(wanted.startsSeconds == 30 && wanted.bodyLimitBytes == 5)
@@ -65,13 +65,13 @@ import Testing
         ("photos/%zz", "expires-in=60", "InvalidURI"),
         ("Ph/a", "expires-in=60", "InvalidBucketName"),
     ])
-    func `an invalid request for a link is refused`(
+    func `an invalid request for a signed URL is refused`(
         path: String, query: String, expected: String
     ) {
         #expect(Self.code { try Self.read(path, query) } == expected)
     }
 
-    @Test func `the response is one line with the link and its expiry`() {
+    @Test func `the response is one line with the URL and its expiry`() {
         let answer = SignedURLAPI.document(
             of: .exact(Array("photos/a b\"é.jpg".utf8)), query: "hf-policy=AA&hf-signature=BB",
             expirySeconds: 1_369_353_600)
@@ -82,13 +82,13 @@ import Testing
     }
 
     @Test(arguments: [(1_000, 60), (1_030, 60), (1_050, 50), (1_100, 0)] as [(Int64, Int64)])
-    func `a response is cacheable for a minute and never past the link's expiry`(
+    func `a response is cacheable for a minute and never past the URL's expiry`(
         now: Int64, expected: Int64
     ) {
         #expect(SignedURLAPI.maxAge(until: 1_100, Timestamp(milliseconds: now * 1_000)) == expected)
     }
 
-    @Test func `a link to a bucket opens no later bucket of the same name`() throws {
+    @Test func `a signed URL to a bucket opens no later bucket of the same name`() throws {
         let name = try #require(BucketName("photos"))
         let owner = try #require(OwnerID("ann"))
         let (first, second) = (VersionID(rawValue: 1 << 16), VersionID(rawValue: 2 << 16))
@@ -98,11 +98,11 @@ import Testing
                 wrappedKey: [])
         }
         #expect(
-            SignedURLAPI.epochs(of: buckets[0].links, keyEpoch: 0)
-                != SignedURLAPI.epochs(of: buckets[1].links, keyEpoch: 0))
+            SignedURLAPI.epochs(of: buckets[0].revocations, keyEpoch: 0)
+                != SignedURLAPI.epochs(of: buckets[1].revocations, keyEpoch: 0))
     }
 
-    @Test func `a link's path names a bucket and a key`() throws {
+    @Test func `a signed URL's path names a bucket and a key`() throws {
         let (bucket, key) = try SignedURLAPI.target(Array("photos/a%2Fb/%C3%A9".utf8)[...])
         #expect(bucket.text == "photos" && key.description == "a/b/é")
         for path in ["photos", "photos/", "ab/c", "photos/%ff"] {
@@ -113,27 +113,27 @@ import Testing
     }
 
     @Test(arguments: [
-        LinkRefusal.malformed, .unknownKey(LinkKeyID(7)), .badSignature,
+        SignedURLRefusal.malformed, .unknownKey(URLKeyID(7)), .badSignature,
         .notYetValid(fromSeconds: 1), .expired(atSeconds: 1), .wrongMethod, .wrongPath,
         .wrongNetwork, .staleEpoch, .revoked, .unknownSigner("K"), .outsideGrant,
         .invalidPolicy(.noResource),
     ])
-    func `every refused link gets 403 with a reason`(refusal: LinkRefusal) {
+    func `every refused URL gets 403 with a reason`(refusal: SignedURLRefusal) {
         let answer = Refusal(of: refusal)
         #expect(answer.status == .forbidden)
-        #expect(LinkErrorDocument.code(of: answer) == "AccessDenied")
+        #expect(SignedURLErrorDocument.code(of: answer) == "AccessDenied")
         #expect(answer.message != Refusal(.forbidden).message)
     }
 
     @Test func `an error document matches the golden response`() {
         let id = RequestID(process: 0xab, count: 31, node: NodeID(3))
-        let document = LinkErrorDocument.write(
-            Refusal(of: LinkRefusal.expired(atSeconds: 1_369_353_600)),
+        let document = SignedURLErrorDocument.write(
+            Refusal(of: SignedURLRefusal.expired(atSeconds: 1_369_353_600)),
             resource: Array("/f/photos/a&b".utf8)[...], id: id)
         #expect(
             String(decoding: document, as: UTF8.self) == """
                 <?xml version="1.0" encoding="UTF-8"?>
-                <Error><Code>AccessDenied</Code><Message>The link has expired</Message><Expires>\
+                <Error><Code>AccessDenied</Code><Message>The URL has expired</Message><Expires>\
                 2013-05-24T00:00:00Z</Expires><Resource>/f/photos/a&amp;b</Resource><RequestId>\
                 AB000000000001F</RequestId><HostId>holdfast-3</HostId></Error>
                 """)

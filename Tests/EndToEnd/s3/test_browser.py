@@ -1,4 +1,4 @@
-"""Chromium uses presigned URLs, forms and signed links from a page of another origin."""
+"""Chromium uses presigned URLs, forms and signed URLs from a page of another origin."""
 
 import base64
 import functools
@@ -87,7 +87,7 @@ def test_a_page_uploads_and_downloads_by_presigned_urls_over_http_and_https(clus
         writer, reader = reader, writer
 
 
-def test_a_page_uploads_by_a_form_and_downloads_by_a_signed_link(cluster, s3, page, cors_bucket):
+def test_a_page_uploads_by_a_form_and_downloads_by_a_signed_url(cluster, s3, page, cors_bucket):
     content, fields = os.urandom(70_000), {"success_action_status": "201"}
     form = s3.generate_presigned_post(
         cors_bucket, "${filename}", Fields=fields, Conditions=[fields, ["content-length-range", 1, 100_000]])

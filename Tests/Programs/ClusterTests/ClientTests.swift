@@ -17,9 +17,9 @@ extension ClusterTests {
             try await fixture.client.objects.ensureBucket("linked")
             try await fixture.client.objects.put(bytes: content, as: object)
             try await fixture.client.objects.put(bytes: [1, 2, 3], as: other)
-            let link = try await fixture.client.links.create(
+            let link = try await fixture.client.signedURLs.create(
                 SignedURLOptions(object, expiresInSeconds: 600))
-            let otherLink = try await fixture.client.links.create(
+            let otherLink = try await fixture.client.signedURLs.create(
                 SignedURLOptions(other, expiresInSeconds: 600))
             for edge in fixture.cluster.variables.edges {
                 let answer = try await fixture.fetch(link.target, from: edge)
@@ -150,7 +150,7 @@ extension ClusterTests {
             do {
                 let up = try await script("up", "--nodes", "3", "--base-port", "\(base)")
                 #expect(up.contains("nodes 1 2 3 are ready"))
-                #expect(up.contains("by a signed link: identical"))
+                #expect(up.contains("by a signed URL: identical"))
                 #expect(try await script("status").contains("node 3  ready"))
                 #expect(try await script("kill", "2").contains("sent KILL to node 2"))
                 await #expect(throws: TestError.self) { try await script("status") }

@@ -37,7 +37,7 @@ extension ClusterTests {
         }
     }
 
-    @Test func `links can be shown and revoked, singly or with their signing key`()
+    @Test func `signed URLs can be shown and revoked, singly or with their signing key`()
         async throws
     {
         try await withCluster { fixture in
@@ -57,7 +57,7 @@ extension ClusterTests {
             let pinned = try #require(second)
             #expect(try await fixture.isValid(pinned))
 
-            #expect(try await fixture.key(["rotate-links"]).hasPrefix("created link signing key 2"))
+            #expect(try await fixture.key(["rotate-links"]).hasPrefix("created URL signing key 2"))
             let recent = try #require(try await fixture.link(["notes/note"]))
             for edge in fixture.edges {
                 #expect(try await fixture.isValid(recent, "--edges", edge), "\(edge)")
@@ -65,7 +65,7 @@ extension ClusterTests {
             #expect(try await fixture.isValid(old))
             _ = try await fixture.holdfast(["link", "revoke", pinned])
             _ = try await fixture.key(["revoke", "1"])
-            await #expect(throws: TestError.self, "no other key would sign links") {
+            await #expect(throws: TestError.self, "no other key would sign URLs") {
                 _ = try await fixture.key(["revoke", "2"])
             }
             try await fixture.until { try await !fixture.isValid(pinned) }
@@ -87,7 +87,7 @@ extension ClusterFixture {
         try await self.holdfast(["key"] + words + ["--dir", self.cluster.plan.directory])
     }
 
-    /// Creates a link and returns its URL, or `nil` if the command fails.
+    /// Creates a signed URL and returns it, or `nil` if the command fails.
     fileprivate func link(_ words: [String]) async throws -> String? {
         do {
             return try await self.holdfast(["link"] + words).split(separator: "\n").first.map(
@@ -95,7 +95,7 @@ extension ClusterFixture {
         } catch is TestError { return nil }
     }
 
-    /// Whether `holdfast link show` accepts the link.
+    /// Whether `holdfast link show` accepts the URL.
     fileprivate func isValid(_ url: String, _ words: String...) async throws -> Bool {
         try await self.succeeds(["link", "show", url] + words)
     }

@@ -8,15 +8,15 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    /// Measures how long links serve stale content: from a write's acknowledgement to the last
-    /// request at any edge that still returned the old content.
-    @Test func `a change is shown by links at every edge within 150 ms`() async throws {
+    /// Measures how long signed URLs serve stale content: from a write's acknowledgement to the
+    /// last request at any edge that still returned the old content.
+    @Test func `a change is shown by signed URLs at every edge within 150 ms`() async throws {
         try await withCluster { fixture in
             let object = RemotePath(bucket: "purged", key: "page.html")
             let edges = fixture.cluster.variables.edges
             try await fixture.client.objects.ensureBucket("purged")
             try await fixture.client.objects.put(bytes: [0], as: object)
-            let link = try await fixture.client.links.create(
+            let link = try await fixture.client.signedURLs.create(
                 SignedURLOptions(object, expiresInSeconds: 600))
             var spans: [Duration] = []
             for round in 1...30 as ClosedRange<UInt8> {

@@ -86,16 +86,16 @@ import Testing
         let cluster = try newCluster(["a"])
         let master = try #require(cluster.identities[0].masterKeys?.newest)
         let key = cluster.bootstrap.firstAccessKey
-        let link = cluster.bootstrap.linkKey
+        let link = cluster.bootstrap.urlKey
         #expect(key.id.text == cluster.accessKey)
         #expect(
             master.unwrap(key.wrappedSecret, context: MetaSecrets.Context.accessKey(key.id))
                 == Array(cluster.secret.utf8))
         let seed = try #require(
-            master.unwrap(link.wrappedPrivateKey, context: MetaSecrets.Context.linkKey(link.id)))
+            master.unwrap(link.wrappedPrivateKey, context: MetaSecrets.Context.urlKey(link.id)))
         #expect(Ed25519PrivateKey(seed: seed)?.publicKeyBytes == link.publicKey)
         #expect(
-            master.unwrap(key.wrappedSecret, context: MetaSecrets.Context.linkKey("1")) == nil)
+            master.unwrap(key.wrappedSecret, context: MetaSecrets.Context.urlKey("1")) == nil)
         #expect(
             master.unwrap(
                 link.wrappedPrivateKey, context: MetaSecrets.Context.accessKey(key.id)) == nil)

@@ -79,7 +79,7 @@ struct ClockScenarioTests {
 
 extension ClockScenarioTests {
     /// Node 6 has no meta role, so it polls the voters for the time instead of getting heartbeats.
-    @Test func `an edge with a wrong clock neither serves nor creates links`() throws {
+    @Test func `an edge with a wrong clock neither serves nor signs URLs`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 6
         try Testbed(seed: 22, settings).run { testbed in

@@ -26,20 +26,20 @@ struct KeyScenarioTests {
         11~vx3gM8MRfM_&Key-Pair-Id=K-PHOTOS&Hash-Algorithm=SHA256
         """
 
-    @Test func `a removed link key stops working within a second, or 5 s on a partitioned edge`()
+    @Test func `a removed URL key stops working within a second, or 5 s on a partitioned edge`()
         throws
     {
         try Testbed(seed: 105).run { testbed in
             let key = try key("a")
             try await testbed.retry { await $0.put(key, bytes(300), through: testbed[0]) }
             let owner = try #require(OwnerID(NewCluster.firstOwner))
-            let signer = LinkKey(
+            let signer = URLKey(
                 id: "K-PHOTOS", algorithm: .ecdsaP256,
                 publicKey: try #require(Hex.decode(Self.publicKey)), wrappedPrivateKey: [],
-                grant: LinkKeyGrant(owner: owner))
+                grant: URLKeyGrant(owner: owner))
             #expect(
-                try await testbed.submit(AnyCommand(AddLinkKey(signer)), in: .system)
-                    == CommandResult(AddLinkKey.Outcome.linkKeyAdded))
+                try await testbed.submit(AnyCommand(AddURLKey(signer)), in: .system)
+                    == CommandResult(AddURLKey.Outcome.urlKeyAdded))
             for machine in testbed.cluster.machines {
                 try await testbed.waitForStatus(.ok, to: Self.signedTarget, at: machine)
             }
@@ -49,8 +49,8 @@ struct KeyScenarioTests {
             testbed.simulator.network.partition([edge], from: testbed.others(than: edge))
             let cutOff = testbed.simulator.now
             let removed = try await testbed.submit(
-                AnyCommand(RemoveLinkKey(id: signer.id)), in: .system)
-            #expect(removed == CommandResult(RemoveLinkKey.Outcome.linkKeyRemoved))
+                AnyCommand(RemoveURLKey(id: signer.id)), in: .system)
+            #expect(removed == CommandResult(RemoveURLKey.Outcome.urlKeyRemoved))
             try await testbed.simulator.loop.sleep(for: .milliseconds(1_100))
             for machine in testbed.others(than: edge) {
                 #expect(try await testbed.status(of: Self.signedTarget, at: machine) == .forbidden)

@@ -78,7 +78,7 @@ struct MasterKeyScenarioTests {
             let both = try #require(testbed.ring(0)?.adding(new))
             for index in 0..<5 { try await testbed.write(both, to: index) }
             try await testbed.until("the old key is retired") { $0.system.retired == [old] }
-            // The bucket's key, the access key's secret, and the private link key.
+            // The bucket's key, the access key's secret, and the private URL signing key.
             let counts = (0..<5).compactMap { testbed.meta($0)?.counters.secretsRewrapped.value }
             #expect(counts.reduce(0, +) == 3)
         }

@@ -88,7 +88,7 @@ struct NetworkHealthTests {
             switch trouble {
             case .lossyFollower: testbed.simulator.network.setLoss(0.2, at: others[0])
             case .slowNetwork:
-                testbed.simulator.network.conditions = LinkConditions(
+                testbed.simulator.network.conditions = NetworkConditions(
                     delay: .milliseconds(80)...(.milliseconds(160)), lossProbability: 0.005)
             case .slowDisks:
                 for machine in testbed.cluster.machines { machine.disk.conditions.slowdown = 100 }

@@ -99,7 +99,7 @@ struct PartitionScenarioTests {
         }
     }
 
-    @Test func `cached links are served without delay during their staleness bound`() throws {
+    @Test func `cached URLs are served without delay during their staleness bound`() throws {
         try Testbed(seed: 3).run { testbed in
             let (edge, loop) = (testbed[4], testbed.simulator.loop)
             let key = try key("a")

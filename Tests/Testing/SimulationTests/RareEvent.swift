@@ -33,7 +33,7 @@ struct RareEvent: Sendable, CustomTestStringConvertible {
     static let all: [RareEvent] = [
         .handoffWrite, .hedgedRead, .lateCommit, .sessionHit, .indexRebuilt,
         .certificateRefused, .frameRefused, .snapshotInstalled, .streamReset, .fillRefused,
-        .staleSlot, .clockHandover, .revokedLink, .lostChunks, .forbiddenCall,
+        .staleSlot, .clockHandover, .revokedURL, .lostChunks, .forbiddenCall,
     ]
 }
 

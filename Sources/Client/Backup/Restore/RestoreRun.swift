@@ -175,8 +175,8 @@ package struct RestoreRun: Sendable {
         return restore
     }
 
-    private func add(_ key: LinkKey) async throws(BackupError) {
-        guard try await self.propose(AddLinkKey(key), in: .system) == .linkKeyAdded else {
+    private func add(_ key: URLKey) async throws(BackupError) {
+        guard try await self.propose(AddURLKey(key), in: .system) == .urlKeyAdded else {
             throw .restoreRefused(.signerKey(key.id))
         }
     }

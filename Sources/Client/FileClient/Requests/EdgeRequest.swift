@@ -31,7 +31,7 @@ struct EdgeRequest: Sendable {
             method, prefix: path.home == .bucket ? "/" : "/v1/content/", path, query: query)
     }
 
-    /// Creates a request for a path below `prefix`: `/` for S3, or `/f/` for signed links.
+    /// Creates a request for a path below `prefix`: `/` for S3, or `/f/` for signed URLs.
     init(
         _ method: HTTPSyntax.Method, prefix: String, _ path: RemotePath,
         query: [(String, String)] = []

@@ -56,7 +56,7 @@ struct BucketStore: RemoteStore {
 
     func signedTarget(of path: RemotePath) async throws(FileClientError) -> String {
         let options = SignedURLOptions(path, expiresInSeconds: Self.signedSeconds)
-        return try await self.client.links.create(options).target
+        return try await self.client.signedURLs.create(options).target
     }
 
     // MARK: - Uploads

@@ -24,7 +24,7 @@ import Wire
     /// The sender's clock. Present only in heartbeat envelopes.
     package private(set) var clock: ClockStamp?
     /// The state of the sender's links. Present only in heartbeat envelopes.
-    package private(set) var link: LinkReport?
+    package private(set) var link: PeerLinkReport?
     /// The digests of the sender's replicas. Present once per heartbeat round.
     @Limit(Self.maxMessages) package private(set) var claims: [StateClaim] = []
 }

@@ -14,7 +14,9 @@ package final class MetaSecrets: Sendable {
     package enum Context {
         package static func accessKey(_ id: AccessKeyID) -> String { "secret of access key \(id)" }
         package static func bucket(_ name: BucketName) -> String { "key of bucket \(name)" }
-        package static func linkKey(_ id: String) -> String { "private key of link key \(id)" }
+        package static func urlKey(_ id: String) -> String {
+            "private key of URL signing key \(id)"
+        }
 
         package static func twoFactor(of user: UserName) -> String {
             "two-factor secret of \(user)"
@@ -24,7 +26,7 @@ package final class MetaSecrets: Sendable {
             switch place {
             case .bucket(let name): Self.bucket(name)
             case .accessKey(let id), .firstAccessKey(let id): Self.accessKey(id)
-            case .linkKey(let id): Self.linkKey(id)
+            case .urlKey(let id): Self.urlKey(id)
             case .twoFactor(let user): Self.twoFactor(of: user)
             }
         }
@@ -116,12 +118,13 @@ package final class MetaSecrets: Sendable {
         case .accessKey(let id):
             secret = Array(Base64.encodeForURL(randomness(Self.accessSecretEntropyBytes)).utf8)
             (revealed, context) = (secret, Context.accessKey(id))
-        case .linkKey(let id):
+        case .urlKey(let id):
             secret = randomness(Ed25519PrivateKey.seedSizeBytes)
             guard let privateKey = Ed25519PrivateKey(seed: secret) else {
-                brokenInvariant("a link key's seed has \(Ed25519PrivateKey.seedSizeBytes) bytes")
+                brokenInvariant(
+                    "a URL signing key's seed has \(Ed25519PrivateKey.seedSizeBytes) bytes")
             }
-            (revealed, context) = (privateKey.publicKeyBytes, Context.linkKey(id))
+            (revealed, context) = (privateKey.publicKeyBytes, Context.urlKey(id))
         case .existing(let place, let known):
             (secret, revealed, context) = (known, [], Context.of(place))
         }
@@ -146,18 +149,18 @@ package final class MetaSecrets: Sendable {
     }
 
     func sign(
-        _ policies: [LinkPolicy], with key: LinkKey
-    ) throws(UnwrapError) -> SignLinkResponse {
+        _ policies: [SignedURLPolicy], with key: URLKey
+    ) throws(UnwrapError) -> SignURLResponse {
         let seed = try self.masterKeys.unwrap(
-            key.wrappedPrivateKey, context: Context.linkKey(key.id))
+            key.wrappedPrivateKey, context: Context.urlKey(key.id))
         guard let number = UInt32(key.id), let privateKey = Ed25519PrivateKey(seed: seed) else {
             return .noKey
         }
-        let signer = LinkSigner { privateKey.sign($0) }
+        let signer = URLSigner { privateKey.sign($0) }
         var queries: [String] = []
         for var policy in policies {
-            policy.keyID = LinkKeyID(number)
-            guard let link = signer.link(for: policy) else { return .invalidPolicy }
+            policy.keyID = URLKeyID(number)
+            guard let link = signer.url(for: policy) else { return .invalidPolicy }
             queries.append(link.query)
         }
         return .signed(queries: queries)

@@ -23,7 +23,7 @@ struct SecretCalls: Sendable {
         case MetaCallKind.generateBucketKey: return try await request.serve(self.generateBucketKey)
         case MetaCallKind.generateCredential:
             return try await request.serve(self.generateCredential)
-        case MetaCallKind.signLink: return try await request.serve(self.signLink)
+        case MetaCallKind.signURL: return try await request.serve(self.signURL)
         case MetaCallKind.heldMasterKeys:
             let held = HeldMasterKeys(ids: self.secrets.masterKeys.ids)
             return .response(PeerResponse(head: held.encoded))
@@ -73,11 +73,11 @@ struct SecretCalls: Sendable {
         try await self.meta.read(MasterKeysQuery(), of: .system)?.wrapping
     }
 
-    /// Signs with the local replica's newest link key, so that any meta node can answer.
-    private func signLink(_ request: SignLinkRequest) async throws -> SignLinkResponse {
-        let keys: [LinkKey]
+    /// Signs with the local replica's newest URL signing key, so that any meta node can answer.
+    private func signURL(_ request: SignURLRequest) async throws -> SignURLResponse {
+        let keys: [URLKey]
         do {
-            keys = try await self.meta.read(LinkKeysQuery(), of: .system, .local) ?? []
+            keys = try await self.meta.read(URLKeysQuery(), of: .system, .local) ?? []
         } catch is GroupRefusal { return .noKey }
         let newest = keys.filter { $0.algorithm == .ed25519 }
             .max { (UInt32($0.id) ?? 0) < (UInt32($1.id) ?? 0) }

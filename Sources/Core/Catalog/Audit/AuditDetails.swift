@@ -67,7 +67,7 @@ extension AuditDetails {
     /// Describes a link's label, and its settings that differ from before.
     ///
     /// - Parameter before: The previous state, or `nil` for a new link.
-    init(of link: DriveLink, after before: DriveLink?) {
+    init(of link: ShareLink, after before: ShareLink?) {
         self = [.label: link.label.isEmpty ? nil : link.label]
         if link.options.role != before?.options.role { self[.role] = "\(link.options.role)" }
         if link.expires != before?.expires {

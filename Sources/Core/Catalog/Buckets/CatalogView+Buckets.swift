@@ -10,14 +10,14 @@ extension CatalogView {
         try self.get(Tables.settings[bucket, setting])?.bytes
     }
 
-    /// Returns a bucket's individually revoked links, in order of expiry.
-    package func revokedLinks(
+    /// Returns a bucket's individually revoked URLs, in order of expiry.
+    package func revokedURLs(
         of bucket: BucketName, limit: Int
-    ) throws(StoreError) -> [RevokedLink] {
-        try self.collect(Tables.revokedLinks.prefix(bucket), limit: limit) {
+    ) throws(StoreError) -> [RevokedURL] {
+        try self.collect(Tables.revokedURLs.prefix(bucket), limit: limit) {
             (row) throws(StoreError) in
             let (_, expiry, number) = try row.fields()
-            return RevokedLink(expirySeconds: expiry, number: number)
+            return RevokedURL(expirySeconds: expiry, number: number)
         }
     }
 

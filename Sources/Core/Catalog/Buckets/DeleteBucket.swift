@@ -24,7 +24,9 @@ import Wire
         let uploads = try entry.view.uploads(of: self.name, limit: maxCount + 1)
         guard uploads.count <= maxCount else { return .bucketNotEmpty }
         for upload in uploads { try entry.uploads.abort(upload) }
-        if bucket.links.revokedCount > 0 { try entry.links.deleteRevokedLinks(of: self.name) }
+        if bucket.revocations.revokedCount > 0 {
+            try entry.revocations.deleteRevokedURLs(of: self.name)
+        }
         let settings = entry.view.scan(Tables.settings.prefix(self.name))
         while let row = try settings.next() { entry.delete(row.key) }
         var usage = try entry.view.usage(of: self.name, ownedBy: bucket.owner)

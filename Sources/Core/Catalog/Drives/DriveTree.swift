@@ -402,7 +402,7 @@ package final class DriveTree {
         for link in try view.links(to: DriveItem(item.number, in: self.name)) {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            try DriveLink.delete([link], in: self.entry)
+            try ShareLink.delete([link], in: self.entry)
         }
         if let file = item.file {
             try self.entry.manifests.releaseManifest(of: file.head, in: self.name)

@@ -17,9 +17,9 @@ extension ScopedCommand {
         case is FenceWriter: return role >= .viewer
         case is CopyFile, is CreateFolder, is DeleteItem, is MoveItem, is SetFileMetadata,
             is SetProperties, is LockItem, is UnlockItem, is KeepParts, is ExtendAllowance,
-            is RevokeNestedLinks:
+            is RevokeNestedShareLinks:
             return role >= .editor
-        case is SetGrant, is CreateDriveLink, is ChangeDriveLink, is DeleteDriveLink, is PurgeItem,
+        case is SetGrant, is CreateShareLink, is ChangeShareLink, is DeleteShareLink, is PurgeItem,
             is EmptyTrash, is DeleteFileVersions:
             return role == .manager
         default: return false

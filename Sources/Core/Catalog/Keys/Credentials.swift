@@ -41,30 +41,30 @@ package enum AccessKeyState: UInt8, WireMessage {
     case disabled = 2
 }
 
-/// A key pair that signs links. Edges get only the public key.
-@Wire package struct LinkKey: WireMessage, Equatable {
-    /// The ID by which links refer to the key: 1 to 64 visible characters.
-    @Limit(CatalogLimits.linkKeyIDBytes) package let id: String
-    package let algorithm: LinkKeyAlgorithm
+/// A key pair that signs URLs. Edges get only the public key.
+@Wire package struct URLKey: WireMessage, Equatable {
+    /// The ID by which signed URLs refer to the key: 1 to 64 visible characters.
+    @Limit(CatalogLimits.urlKeyIDBytes) package let id: String
+    package let algorithm: URLKeyAlgorithm
     @Limit(CatalogLimits.publicKeyBytes) package let publicKey: [UInt8]
     /// The private key, wrapped by the master key. It is empty if it was omitted from an answer, or
     /// if an owner supplied the key.
     @Limit(CatalogLimits.wrappedBytes) package let wrappedPrivateKey: [UInt8]
-    /// The scope of an owner-supplied key. It is `nil` for the cluster's keys, whose links carry a
+    /// The scope of an owner-supplied key. It is `nil` for the cluster's keys, whose URLs carry a
     /// policy issued by the cluster.
-    package private(set) var grant: LinkKeyGrant?
+    package private(set) var grant: URLKeyGrant?
 
-    package var withoutPrivateKey: LinkKey { self.with(wrappedPrivateKey: []) }
+    package var withoutPrivateKey: URLKey { self.with(wrappedPrivateKey: []) }
 
-    func with(wrappedPrivateKey: [UInt8]) -> LinkKey {
-        LinkKey(
+    func with(wrappedPrivateKey: [UInt8]) -> URLKey {
+        URLKey(
             id: self.id, algorithm: self.algorithm, publicKey: self.publicKey,
             wrappedPrivateKey: wrappedPrivateKey, grant: self.grant)
     }
 }
 
-/// The signature algorithm of a link key. Raw values never change.
-package enum LinkKeyAlgorithm: UInt8, WireMessage {
+/// The signature algorithm of a URL signing key. Raw values never change.
+package enum URLKeyAlgorithm: UInt8, WireMessage {
     /// The public key is 32 raw bytes (RFC 8032).
     case ed25519 = 1
     /// PKCS #1 v1.5. The public key is a DER SubjectPublicKeyInfo (RFC 5280 §4.1.2.7).

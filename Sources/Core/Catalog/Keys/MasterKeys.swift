@@ -77,7 +77,7 @@ import Wire
 @Wire package enum SecretLocation: WireMessage, Hashable {
     @Tag(1) case bucket(BucketName)
     @Tag(2) case accessKey(AccessKeyID)
-    @Tag(3) @Limit(CatalogLimits.linkKeyIDBytes) case linkKey(String)
+    @Tag(3) @Limit(CatalogLimits.urlKeyIDBytes) case urlKey(String)
     /// The cluster row of group 0, which holds the key until its data group has stored it.
     @Tag(4) case firstAccessKey(AccessKeyID)
     @Tag(5) case twoFactor(UserName)
@@ -102,7 +102,7 @@ extension SecretLocation: CustomStringConvertible {
         switch self {
         case .bucket(let name): "key of bucket \(name)"
         case .accessKey(let id), .firstAccessKey(let id): "access key \(id)"
-        case .linkKey(let id): "link key \(id)"
+        case .urlKey(let id): "URL signing key \(id)"
         case .twoFactor(let user): "two-factor secret of \(user)"
         }
     }

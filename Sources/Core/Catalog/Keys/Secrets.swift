@@ -41,11 +41,11 @@ struct Secrets {
                 return false
             }
             entry.put(Tables.accessKeys[id], key.with(wrappedSecret: secret.new))
-        case .linkKey(let id):
-            let keys = try entry.view.linkKeys()
+        case .urlKey(let id):
+            let keys = try entry.view.urlKeys()
             guard let key = keys.first(where: { $0.id == id }), key.wrappedPrivateKey == secret.old
             else { return false }
-            entry.put(Tables.linkKeys[Array(id.utf8)], key.with(wrappedPrivateKey: secret.new))
+            entry.put(Tables.urlKeys[Array(id.utf8)], key.with(wrappedPrivateKey: secret.new))
         case .firstAccessKey(let id):
             guard let cluster = try entry.view.cluster(), let key = cluster.firstAccessKey,
                 key.id == id, key.wrappedSecret == secret.old

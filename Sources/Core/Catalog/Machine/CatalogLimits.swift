@@ -62,20 +62,20 @@ package enum CatalogLimits {
     /// The maximum number of secrets that one command rewraps.
     package static let secretsPerCommand = 64
     package static let publicKeyBytes = 1_024
-    package static let linkKeyIDBytes = 1...64
-    /// The maximum number of buckets and folders that a link key can be restricted to.
-    package static let linkKeyPrefixes = 32
+    package static let urlKeyIDBytes = 1...64
+    /// The maximum number of buckets and folders that a URL signing key can be restricted to.
+    package static let urlKeyPrefixes = 32
     /// A bucket name, a slash and an object key.
-    package static let linkKeyPrefixBytes = 63 + 1 + 1_024
+    package static let urlKeyPrefixBytes = 63 + 1 + 1_024
     package static let accessKeyPage = 1_000
-    /// The maximum number of individually revoked links per bucket. To revoke more, the owner
-    /// raises the bucket's link epoch. Edges download the list at 16 bytes per link.
-    package static let revokedLinksPerBucket = 4_096
+    /// The maximum number of individually revoked URLs per bucket. To revoke more, the owner
+    /// raises the bucket's URL epoch. Edges download the list at 16 bytes per URL.
+    package static let revokedURLsPerBucket = 4_096
     /// The maximum number of expired revocations that one command removes.
-    package static let revokedLinksSwept = 16
-    /// How long a revocation is kept after its link has expired. Log time may go back, and an
+    package static let revokedURLsSwept = 16
+    /// How long a revocation is kept after its URL has expired. Log time may go back, and an
     /// edge's clock may lag behind it.
-    package static let revokedLinkMargin: Duration = GroupClock.maxSetback + .seconds(60)
+    package static let revokedURLMargin: Duration = GroupClock.maxSetback + .seconds(60)
     /// The maximum number of CORS rules per bucket (Amazon S3, "CORSConfiguration").
     package static let crossOriginRules = 100
     /// The total encoded size of a bucket's CORS rules (Amazon S3, PutBucketCors: 64 KB).
@@ -238,5 +238,5 @@ package enum CatalogLimits {
     package static let addressBytes = 255
     package static let groups = 65_536
     package static let votersPerGroup = 7
-    package static let linkKeys = 64
+    package static let urlKeys = 64
 }

@@ -225,8 +225,8 @@ package struct CatalogView: Sendable {
     /// Returns all nodes in ID order.
     package func nodes() throws(StoreError) -> [NodeRecord] { try self.values(Tables.nodes.all) }
 
-    /// Returns all link keys in ID order. Their private keys are wrapped.
-    package func linkKeys() throws(StoreError) -> [LinkKey] { try self.values(Tables.linkKeys.all) }
+    /// Returns all URL signing keys in ID order. Their private keys are wrapped.
+    package func urlKeys() throws(StoreError) -> [URLKey] { try self.values(Tables.urlKeys.all) }
 
     /// Returns the number of changes to node records, or 0 before bootstrap.
     func nodesVersion() throws(StoreError) -> UInt64 {

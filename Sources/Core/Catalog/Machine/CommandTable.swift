@@ -8,7 +8,7 @@ package enum CommandTable {
         SetWrappingKey.self,
         RewrapSecrets.self,
 
-        // Buckets and links.
+        // Buckets and signed URLs.
         CreateBucket.self,
         DeleteBucket.self,
         SetCrossOrigin.self,
@@ -18,8 +18,8 @@ package enum CommandTable {
         SetBucketSetting.self,
         SetBucketLimit.self,
         ChargeBucket.self,
-        RevokeLink.self,
-        RaiseLinkEpoch.self,
+        RevokeSignedURL.self,
+        RaiseURLEpoch.self,
 
         // Objects.
         PutObject.self,
@@ -122,11 +122,11 @@ package enum CommandTable {
         ConfirmNotification.self,
         MarkNotificationsRead.self,
         SetMounts.self,
-        CreateDriveLink.self,
-        DeleteDriveLink.self,
-        RevokeNestedLinks.self,
+        CreateShareLink.self,
+        DeleteShareLink.self,
+        RevokeNestedShareLinks.self,
         CountDownload.self,
-        ChangeDriveLink.self,
+        ChangeShareLink.self,
 
         // Backups.
         SetBackupLease.self,
@@ -152,8 +152,8 @@ package enum CommandTable {
         SetGroupTable.self,
         MoveSlots.self,
         AdvanceSlotMove.self,
-        AddLinkKey.self,
-        RemoveLinkKey.self,
+        AddURLKey.self,
+        RemoveURLKey.self,
         RetireMasterKey.self,
     ]
 

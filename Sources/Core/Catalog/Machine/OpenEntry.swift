@@ -93,7 +93,7 @@ package final class OpenEntry {
     var objects: Objects { Objects(entry: self) }
     var uploads: Uploads { Uploads(entry: self) }
     var secrets: Secrets { Secrets(entry: self) }
-    var links: Links { Links(entry: self) }
+    var revocations: URLRevocations { URLRevocations(entry: self) }
     var notifications: Notifications { Notifications(entry: self) }
     var slots: Slots { Slots(entry: self) }
     var slotRows: SlotRows { SlotRows(entry: self) }

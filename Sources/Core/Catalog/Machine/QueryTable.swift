@@ -3,11 +3,11 @@ import Primitives
 /// The registry of all query types that a group answers.
 package enum QueryTable {
     package static let queries: [any Query.Type] = [
-        // Buckets and links.
+        // Buckets and signed URLs.
         BucketQuery.self,
         BucketsQuery.self,
         BucketSettingQuery.self,
-        RevokedLinksQuery.self,
+        RevokedURLsQuery.self,
 
         // Objects and manifests.
         ObjectQuery.self,
@@ -58,10 +58,10 @@ package enum QueryTable {
         SharesQuery.self,
         InboxQuery.self,
         MountsQuery.self,
-        DriveLinkQuery.self,
-        DriveLinksQuery.self,
-        AllDriveLinksQuery.self,
-        NestedLinksQuery.self,
+        ShareLinkQuery.self,
+        ShareLinksQuery.self,
+        AllShareLinksQuery.self,
+        NestedShareLinksQuery.self,
 
         // Uploads.
         UploadQuery.self,
@@ -79,7 +79,7 @@ package enum QueryTable {
         // Keys.
         AccessKeyQuery.self,
         AccessKeysQuery.self,
-        LinkKeysQuery.self,
+        URLKeysQuery.self,
         MasterKeysQuery.self,
 
         // The group itself.

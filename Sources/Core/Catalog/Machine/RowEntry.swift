@@ -25,7 +25,7 @@ import Wire
     /// longer be: a link, session, old version, CORS rule or account has changed.
     @Tag(4) case access(BucketName)
     /// A key that verifies signed URLs was removed.
-    @Tag(5) case linkKeys
+    @Tag(5) case urlKeys
     /// The group gained or lost these slots, so its cached answers about them must be dropped.
     @Tag(6) case slots(SlotRange)
 }

@@ -70,7 +70,7 @@ import Wire
     package internal(set) var created: Timestamp
     /// The bucket's key, wrapped by the master key. It is empty if it was omitted from an answer.
     @Limit(CatalogLimits.wrappedBytes) package private(set) var wrappedKey: [UInt8]
-    package private(set) var links: BucketLinks
+    package private(set) var revocations: URLRevocationState
     @Limit(CatalogLimits.crossOriginRules) package private(set) var crossOrigin: [CrossOriginRule]
     package private(set) var versioning: Versioning
     /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.
@@ -82,10 +82,11 @@ import Wire
     /// Whether every body gets a `BlockDigest` for each block, and a CRC-32.
     package var hasBlockDigests: Bool { self.isDrive }
 
-    /// Creates a bucket's row. Pass `nil` as `links` for a new bucket.
+    /// Creates a bucket's row. Pass `nil` as `revocations` for a new bucket.
     package init(
         name: BucketName, version: VersionID, owner: OwnerID, created: Timestamp,
-        wrappedKey: [UInt8], links: BucketLinks? = nil, crossOrigin: [CrossOriginRule] = [],
+        wrappedKey: [UInt8], revocations: URLRevocationState? = nil,
+        crossOrigin: [CrossOriginRule] = [],
         versioning: Versioning = .never, versionLifetime: Duration? = nil, isDrive: Bool = false
     ) {
         self.name = name
@@ -93,7 +94,7 @@ import Wire
         self.owner = owner
         self.created = created
         self.wrappedKey = wrappedKey
-        self.links = links ?? BucketLinks(epoch: version)
+        self.revocations = revocations ?? URLRevocationState(epoch: version)
         self.crossOrigin = crossOrigin
         self.versioning = versioning
         self.versionLifetime = versionLifetime
@@ -114,9 +115,9 @@ import Wire
         return bucket
     }
 
-    func with(links: BucketLinks) -> Bucket {
+    func with(revocations: URLRevocationState) -> Bucket {
         var bucket = self
-        bucket.links = links
+        bucket.revocations = revocations
         return bucket
     }
 

@@ -36,7 +36,7 @@ package struct RestoreSurvey: Sendable {
     /// An upper bound on the log index in any version.
     private(set) var maxVersionIndex: UInt64 = 0
     /// The public keys of CloudFront signers. Nothing else of group 0 is restored.
-    package private(set) var signerKeys: [LinkKey] = []
+    package private(set) var signerKeys: [URLKey] = []
     /// The version of the cluster that was backed up. Its rows may use that version's formats.
     package private(set) var clusterVersion = ClusterVersion.first
 
@@ -60,8 +60,8 @@ package struct RestoreSurvey: Sendable {
         } else if row.key.first == Tables.slots.kind.byte {
             guard case .owned(_, let base) = try SlotOwnership(decoding: row.value) else { return }
             self.maxVersionIndex = max(self.maxVersionIndex, applied.rawValue &+ base)
-        } else if row.key.first == Tables.linkKeys.kind.byte {
-            let key = try LinkKey(decoding: row.value)
+        } else if row.key.first == Tables.urlKeys.kind.byte {
+            let key = try URLKey(decoding: row.value)
             if key.grant != nil { self.signerKeys.append(key) }
         } else if row.key == Tables.clock.key.bytes {
             var clock = try GroupClock(decoding: row.value)

@@ -19,14 +19,14 @@ extension CatalogView {
         return try self.ownedValues(Tables.notifications.all.from(start), limit: limit)
     }
 
-    func links(to item: DriveItem) throws(StoreError) -> [DriveLink] {
+    func links(to item: DriveItem) throws(StoreError) -> [ShareLink] {
         try self.collect(Tables.linksByItem.prefix(item.drive, item.number)) {
             (row) throws(StoreError) in try self.link(indexedAs: row.key, in: item.drive)
         }
     }
 
     /// Returns the link that a key in the link index refers to.
-    func link(indexedAs key: RowKey<Void>, in drive: BucketName) throws(StoreError) -> DriveLink {
+    func link(indexedAs key: RowKey<Void>, in drive: BucketName) throws(StoreError) -> ShareLink {
         guard let link = try self.get(Tables.links[drive.slot, key.bytes.suffix(TokenHash.bytes)])
         else { throw .corrupt("the link index of \(drive) refers to a missing link") }
         return link

@@ -10,7 +10,7 @@ import Wire
 
     package let cluster: ClusterID
     package let firstAccessKey: AccessKey
-    package let linkKey: LinkKey
+    package let urlKey: URLKey
     @Limit(CatalogLimits.nodes) package let nodes: [NodeRecord]
     package let layout: Layout
     package let groupTable: GroupTable
@@ -28,15 +28,15 @@ import Wire
         entry.put(Tables.cluster.key, cluster)
         entry.put(Tables.layout.key, self.layout)
         entry.put(Tables.groupTable.key, self.groupTable)
-        entry.put(Tables.linkKeys[Array(self.linkKey.id.utf8)], self.linkKey)
+        entry.put(Tables.urlKeys[Array(self.urlKey.id.utf8)], self.urlKey)
         for node in self.nodes { entry.put(Tables.nodes[node.id], node) }
         entry.system.setMaxNodeID(self.nodes.map(\.id).max() ?? NodeID(0))
         try entry.system.countNodesChange()
         // The key that wrapped the initial secrets becomes the wrapping key.
-        if let key = WrappedSecret.masterKey(of: self.linkKey.wrappedPrivateKey) {
+        if let key = WrappedSecret.masterKey(of: self.urlKey.wrappedPrivateKey) {
             entry.secrets.setMasterKeys(MasterKeys(wrapping: key))
         }
-        try entry.secrets.count(self.linkKey.wrappedPrivateKey, isAdded: true)
+        try entry.secrets.count(self.urlKey.wrappedPrivateKey, isAdded: true)
         try entry.secrets.count(self.firstAccessKey.wrappedSecret, isAdded: true)
         return .bootstrapped
     }

@@ -13,11 +13,11 @@ package enum RowSchema {
         Tables.slotImports.kind, Tables.slotDrops.kind, Tables.ownedSlots.kind,
         Tables.expiries.kind, Tables.cluster.kind, Tables.layout.kind, Tables.groupTable.kind,
         Tables.versionTable.kind, Tables.maxNodeID.kind, Tables.nodesVersion.kind,
-        Tables.nodes.kind, Tables.enrollments.kind, Tables.linkKeys.kind, Tables.backupStatus.kind,
+        Tables.nodes.kind, Tables.enrollments.kind, Tables.urlKeys.kind, Tables.backupStatus.kind,
         Tables.restore.kind,
         // Objects.
         Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.settings.kind, Tables.usages.kind,
-        Tables.charges.kind, Tables.revokedLinks.kind, Tables.versionScans.kind, Tables.heads.kind,
+        Tables.charges.kind, Tables.revokedURLs.kind, Tables.versionScans.kind, Tables.heads.kind,
         Tables.versions.kind, Tables.nullVersions.kind, Tables.manifests.kind, Tables.parts.kind,
         Tables.manifestReferences.kind, Tables.unreferenced.kind, Tables.unreferencedByAge.kind,
         Tables.uploads.kind, Tables.uploadProgress.kind, Tables.uploadsByAge.kind,

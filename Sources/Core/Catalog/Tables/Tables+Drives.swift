@@ -99,11 +99,11 @@ extension Tables {
         0x59, section: 24, lifespan: { $0.lifespan }, expire: Grant.expire)
     /// The notices that the recipient's group hasn't recorded yet.
     static let shareNotices = Table<GrantKey, ShareNotice>(0x5a, section: 25)
-    /// The shared links, by the hash of their secret.
-    static let links = Table<Key2<Slot, HashBytes>, DriveLink>(
+    /// The share links, by the hash of their secret.
+    static let links = Table<Key2<Slot, HashBytes>, ShareLink>(
         0x5c, section: 27, matches: { $0 == ($1.item.drive.slot, $1.token.sha256) },
         indexes: { IndexEntries(keys: [Self.linksByItem[$1.item.drive, $1.item.number, $0.1]]) },
         lifespan: { link in link.expires.map { Lifespan(start: link.created, end: $0) } },
-        expire: { (link, _, entry) throws(StoreError) in try DriveLink.delete([link], in: entry) })
+        expire: { (link, _, entry) throws(StoreError) in try ShareLink.delete([link], in: entry) })
     static let linksByItem = IndexTable<Key3<InBucket, ItemNumber, HashBytes>>(0x67)
 }

@@ -14,8 +14,8 @@ extension Tables {
     static let usages = Table<Key2<InBucket, Trailing<OwnerID>>, BucketUsage>(0x7b, section: 36)
     // A charge may be for a bucket that a backup lacks. The leaders charge the others again.
     static let charges = Table<InBucket, BucketCharges>(0x7c, section: 37, isRestored: false)
-    /// The expiry and number of each `RevokedLink`, so that expired ones come first.
-    static let revokedLinks = IndexTable<Key3<InBucket, Int64, UInt64>>(0x45, section: 13)
+    /// The expiry and number of each `RevokedURL`, so that expired ones come first.
+    static let revokedURLs = IndexTable<Key3<InBucket, Int64, UInt64>>(0x45, section: 13)
     static let versionScans = Table<InBucket, VersionScan>(
         0x5d, section: 28, lifespan: { Lifespan(start: $0.due, end: $0.due, stamp: $0.queued) },
         restamp: VersionScan.restamp)

@@ -41,8 +41,8 @@ enum Tables {
     static let nodesVersion = Table<NoKey, StoredCount>(0x0a)
     static let nodes = Table<NodeID, NodeRecord>(0x10)
     static let enrollments = Table<NodeID, Enrollment>(0x12)
-    static let linkKeys = Table<TrailingBytes, LinkKey>(
-        0x11, secret: { StoredSecret(place: .linkKey($1.id), envelope: $1.wrappedPrivateKey) })
+    static let urlKeys = Table<TrailingBytes, URLKey>(
+        0x11, secret: { StoredSecret(place: .urlKey($1.id), envelope: $1.wrappedPrivateKey) })
     static let backupStatus = Table<NoKey, BackupStatus>(0x15)
     static let restore = Table<NoKey, Restore>(0x18)
 }

@@ -63,7 +63,7 @@ enum ShareOperations {
             $0.number == .root
         }
         var grants: [GrantDocument] = []
-        var links: [FileLinkDocument] = []
+        var links: [FileShareLinkDocument] = []
         for drive in [subject.user.drive] + others.map(\.drive) {
             do {
                 let given = try await request.drive(drive).grants(on: nil)
@@ -86,15 +86,15 @@ enum ShareOperations {
 
     private static func links(
         into drive: BucketName, _ request: FilesRequest, _ subject: Subject
-    ) async throws -> [FileLinkDocument] {
+    ) async throws -> [FileShareLinkDocument] {
         let links = try await request.drive(drive).allLinks()
         let items = try await request.userDrives.locatedItems(of: links.map(\.item))
         return links.compactMap { link in
             guard let located = items[link.item], self.isShared(located, by: subject) else {
                 return nil
             }
-            return FileLinkDocument(
-                settings: LinkOperations.describe(link), file: .make(located, in: drive))
+            return FileShareLinkDocument(
+                settings: ShareLinkOperations.describe(link), file: .make(located, in: drive))
         }
     }
 }

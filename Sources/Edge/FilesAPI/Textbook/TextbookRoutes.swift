@@ -31,7 +31,7 @@ extension FilesRoute {
     static func isTextbook(_ head: RequestHead) -> Bool {
         let hasBearerToken =
             head.headers.text("authorization")?.lowercased().hasPrefix("bearer ") == true
-        let isSigned = Link.isPresent(in: head.query)
+        let isSigned = SignedURL.isPresent(in: head.query)
         guard hasBearerToken || isSigned else { return self.mayHaveTokenInBody(head) }
         return self.textbookPaths.contains { head.path.elementsEqual($0.utf8) }
             || self.textbookPrefixes.contains { head.path.starts(with: $0.utf8) }

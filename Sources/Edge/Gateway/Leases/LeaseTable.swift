@@ -37,16 +37,16 @@ package final class LeaseTable: Sendable {
     let state: Mutex<State>
     /// The memory for frames on their way to cache nodes, which may read them slowly.
     let frameBudget = ByteBudget(limitBytes: 64 << 20)
-    private let links: LinkAuthenticator
+    private let urls: SignedURLAuthenticator
     private let count = Atomic<UInt64>(0)
     private let issued: Counter
     private let hits: Counter
 
     package init(
-        _ access: ObjectAccess, links: LinkAuthenticator, capacityBytes: Int,
+        _ access: ObjectAccess, urls: SignedURLAuthenticator, capacityBytes: Int,
         registry: MetricsRegistry
     ) {
-        self.links = links
+        self.urls = urls
         self.access = access
         self.streams = GroupStreams(access)
         let epoch = access.environment.randomNumber() | 1
@@ -241,7 +241,7 @@ package final class LeaseTable: Sendable {
                 let deadline = loop.now + Self.maxStaleness
                 // A check may otherwise fall back on stale keys.
                 if lease.options?.groups.contains(.system) == true {
-                    try await self.links.revalidateKeys(deadline: deadline)
+                    try await self.urls.revalidateKeys(deadline: deadline)
                 }
                 try await lease.access.recheck(by: deadline)
             }

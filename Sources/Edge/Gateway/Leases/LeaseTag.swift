@@ -7,7 +7,7 @@ import Primitives
 package enum LeaseTag: Sendable {
     /// A drive's items, versions, grants and share links.
     case drive(BucketName)
-    /// An object's current version, and its bucket's owner, revoked links and CORS rules.
+    /// An object's current version, and its bucket's owner, revoked URLs and CORS rules.
     case object(BucketName, ObjectKey)
     /// A user's account, teams and sessions.
     case user(UserName)
@@ -38,7 +38,7 @@ package enum LeaseTag: Sendable {
         case .drive(let name), .object(let name, _):
             [NameHash(.access(name)), NameHash(.bucket(name))]
         case .user(let name): [NameHash(.access(name.drive))]
-        case .signingKeys: [NameHash(.linkKeys)]
+        case .signingKeys: [NameHash(.urlKeys)]
         }
     }
 }

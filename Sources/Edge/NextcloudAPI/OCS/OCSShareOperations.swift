@@ -34,7 +34,7 @@ import WebDAV
     /// A share as OCS sees it: a grant or a link.
     private enum Share {
         case grant(ItemGrant, BucketName)
-        case link(DriveLink, LocatedItem)
+        case link(ShareLink, LocatedItem)
 
         /// A stable ID of 31 bits, which is what the mobile apps can parse.
         var id: UInt64 {
@@ -92,7 +92,7 @@ import WebDAV
 
     /// Describes shares of one drive, with the URLs of their links. This is audited.
     private func reveal(_ shares: [Share]) async throws -> [JSONValue] {
-        var links: [(link: DriveLink, item: Item)] = []
+        var links: [(link: ShareLink, item: Item)] = []
         for case .link(let link, let located) in shares { links.append((link, located.item)) }
         guard let drive = links.first?.link.item.drive else {
             return shares.map { self.describe($0) }
@@ -112,7 +112,7 @@ import WebDAV
         let path = ItemPath(from: located.item.number)
         let grants = try await self.request.drive(drive).grants(on: path)
         let links = try await self.request.query(
-            DriveLinksQuery(to: path, in: drive, for: self.request.subject))
+            ShareLinksQuery(to: path, in: drive, for: self.request.subject))
         return grants.filter { $0.located.item.number == located.item.number }
             .map { .grant($0, drive) } + links.map { .link($0, located) }
     }
@@ -169,7 +169,7 @@ import WebDAV
     private func createLink(
         to located: LocatedItem, in drive: BucketName, as role: DriveRole, _ form: RequestParameters
     ) async throws -> JSONValue {
-        var link = DriveAccess.NewLink()
+        var link = DriveAccess.NewShareLink()
         link.label = (form["label"] ?? form["note"] ?? "").prefix(
             bytes: CatalogLimits.userLabelBytes)
         link.password = form["password"]
@@ -221,9 +221,9 @@ import WebDAV
 
     /// Updates a link. Clients send only changed parameters, and an empty value to clear one.
     private func change(
-        _ link: DriveLink, to located: LocatedItem, _ form: RequestParameters
+        _ link: ShareLink, to located: LocatedItem, _ form: RequestParameters
     ) async throws -> JSONValue {
-        var changes = LinkChanges()
+        var changes = ShareLinkChanges()
         if form.has("label") {
             changes.label = (form["label"] ?? "").prefix(bytes: CatalogLimits.userLabelBytes)
         }

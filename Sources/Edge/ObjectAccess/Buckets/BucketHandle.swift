@@ -105,37 +105,38 @@ package struct BucketHandle {
         }
     }
 
-    // MARK: Signed links
+    // MARK: Signed URLs
 
-    /// The result of revoking a link.
-    package enum LinkRevocation: Equatable, Sendable {
+    /// The result of revoking a signed URL.
+    package enum URLRevocation: Equatable, Sendable {
         case revoked
-        /// The bucket's revocation list is full. The owner can still revoke all links at once.
+        /// The bucket's revocation list is full. The owner can still revoke all signed URLs at
+        /// once.
         case listFull
     }
 
-    /// Revokes one link. This takes effect immediately on this edge, and within `bucketLifetime` on
-    /// every edge that can reach metadata.
+    /// Revokes one signed URL. This takes effect immediately on this edge, and within
+    /// `bucketLifetime` on every edge that can reach metadata.
     ///
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
-    package func revoke(_ link: RevokedLink) async throws -> LinkRevocation {
-        let revoke = RevokeLink(bucket: self.name, link: link)
+    package func revoke(_ url: RevokedURL) async throws -> URLRevocation {
+        let revoke = RevokeSignedURL(bucket: self.name, url: url)
         let result = try await self.metadata.submit(revoke, deadline: self.deadline)
         self.buckets.known.forget(self.name)
         switch result {
-        case .linkRevoked: return .revoked
+        case .urlRevoked: return .revoked
         case .limitReached: return .listFull
         case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
         }
     }
 
-    /// Revokes all existing links into a bucket. This takes effect as quickly as `revoke`.
-    package func revokeAllLinks() async throws {
-        let raise = RaiseLinkEpoch(of: self.name)
+    /// Revokes all existing signed URLs into a bucket. This takes effect as quickly as `revoke`.
+    package func revokeAllURLs() async throws {
+        let raise = RaiseURLEpoch(of: self.name)
         let result = try await self.metadata.submit(raise, deadline: self.deadline)
         self.buckets.known.forget(self.name)
         switch result {
-        case .linkEpochRaised: return
+        case .urlEpochRaised: return
         case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
         }
     }

@@ -177,11 +177,11 @@ package struct Buckets: Sendable {
         } catch { return [] }
     }
 
-    /// Returns the individually revoked links, or `nil` if the bucket doesn't exist.
-    package func revokedLinks(
+    /// Returns the individually revoked URLs, or `nil` if the bucket doesn't exist.
+    package func revokedURLs(
         of bucket: BucketName, deadline: Instant
-    ) async throws -> RevokedLinks? {
-        switch try await self.metadata.query(RevokedLinksQuery(of: bucket), deadline: deadline) {
+    ) async throws -> RevokedURLs? {
+        switch try await self.metadata.query(RevokedURLsQuery(of: bucket), deadline: deadline) {
         case .found(let revoked): return revoked
         case .noSuchBucket, .absent: return nil
         }

@@ -235,7 +235,7 @@ final class HeadCache: Sendable {
     }
 
     /// Starts over if a group may have been restored from a snapshot. Call it only when the group
-    /// has a quorum, because links are served from the cache during an outage.
+    /// has a quorum, because signed URLs are served from the cache during an outage.
     private func forgetIfInDoubt(_ group: GroupID, wentBack: Bool) {
         let observers: [Observer] = self.state.withLock { state in
             guard wentBack || state.groups[group]?.wasInterrupted == true else { return [] }

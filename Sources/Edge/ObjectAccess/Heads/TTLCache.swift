@@ -10,8 +10,8 @@ import Synchronization
 /// `valueOrStale` reloads a hot entry in the background instead. If metadata is unavailable, it
 /// serves a stale value, up to `maxStaleAge`.
 ///
-/// The methods are inlinable because links and signatures need several lookups per request, and
-/// generic code is slow across modules unless it is specialized.
+/// The methods are inlinable because signed URLs and signatures need several lookups per request,
+/// and generic code is slow across modules unless it is specialized.
 package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline typealias Outcome = Result<Value?, any Error>
     /// Receives `nil` if the loading caller was cancelled. One of the waiters then loads.

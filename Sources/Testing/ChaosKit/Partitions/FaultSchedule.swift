@@ -2,7 +2,7 @@ import Primitives
 
 /// The steps of one fault among five nodes, and what it should do to each edge.
 package struct FaultSchedule: Sendable {
-    package typealias Link = NetworkState.Link
+    package typealias PeerLink = NetworkState.PeerLink
 
     /// A state of the network, and how long it lasts.
     package struct Step: Sendable {
@@ -89,7 +89,7 @@ package struct FaultSchedule: Sendable {
                 state: NetworkState(separating: nodes[..<2], from: nodes[3...]),
                 summary: "only node \(nodes[2]) joins \(leader) and \(second) to the others")
         case .ring:
-            let diagonals = nodes.indices.map { Link(from: nodes[$0], to: nodes[($0 + 2) % 5]) }
+            let diagonals = nodes.indices.map { PeerLink(from: nodes[$0], to: nodes[($0 + 2) % 5]) }
             var state = NetworkState()
             state.cut = Set(diagonals + diagonals.map(\.reversed))
             let order = nodes.map(\.description).joined(separator: "-")
@@ -119,7 +119,7 @@ package struct FaultSchedule: Sendable {
         among nodes: [NodeID], _ generator: inout SeededGenerator
     ) -> NetworkState {
         var state = NetworkState()
-        for link in Link.all(among: nodes) {
+        for link in PeerLink.all(among: nodes) {
             switch Int.random(in: 0..<10, using: &generator) {
             case 0: state.cut.insert(link)
             case 1, 2:

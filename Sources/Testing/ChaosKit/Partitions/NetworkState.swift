@@ -3,20 +3,21 @@ import Primitives
 /// The faults that are in effect at one moment. The initial value has none.
 package struct NetworkState: Equatable, Sendable {
     /// One direction between two nodes, whichever of them opened the connection.
-    @Memberwise package struct Link: Hashable, Sendable {
+    @Memberwise package struct PeerLink: Hashable, Sendable {
         package let from: NodeID
         package let to: NodeID
 
-        var reversed: Link { Link(from: self.to, to: self.from) }
+        var reversed: PeerLink { PeerLink(from: self.to, to: self.from) }
 
         /// Returns all links between `nodes`, in a fixed order.
-        package static func all(among nodes: [NodeID]) -> [Link] {
-            nodes.flatMap { from in nodes.filter { $0 != from }.map { Link(from: from, to: $0) } }
+        package static func all(among nodes: [NodeID]) -> [PeerLink] {
+            nodes.flatMap { from in nodes.filter { $0 != from }.map { PeerLink(from: from, to: $0) }
+            }
         }
     }
 
-    package var cut: Set<Link> = []
-    package var delays: [Link: Duration] = [:]
+    package var cut: Set<PeerLink> = []
+    package var delays: [PeerLink: Duration] = [:]
     /// The node that has been killed (SIGKILL).
     package var killed: NodeID?
     /// The node that has been paused (SIGSTOP).
@@ -26,12 +27,12 @@ package struct NetworkState: Equatable, Sendable {
 
     /// Cuts both directions between each of `some` and each of `others`.
     package init(separating some: some Sequence<NodeID>, from others: some Collection<NodeID>) {
-        let links = some.flatMap { from in others.map { Link(from: from, to: $0) } }
+        let links = some.flatMap { from in others.map { PeerLink(from: from, to: $0) } }
         self.cut = Set(links + links.map(\.reversed))
     }
 
     /// Whether both directions pass, as they must for a connection to be opened or refused.
-    package func connects(_ link: Link) -> Bool {
+    package func connects(_ link: PeerLink) -> Bool {
         !self.cut.contains(link) && !self.cut.contains(link.reversed)
     }
 }

@@ -7,7 +7,7 @@ import Primitives
 /// A proxy holds one read per direction and then stops reading, so TCP's flow control bounds the
 /// rest.
 package actor ProxyNetwork {
-    package typealias Link = NetworkState.Link
+    package typealias PeerLink = NetworkState.PeerLink
 
     private static let readBytes = 64 << 10
     /// How often held bytes check whether their link has healed.
@@ -24,7 +24,7 @@ package actor ProxyNetwork {
     }
     private nonisolated let targets: [NodeID: SocketAddress]
     private var state = NetworkState()
-    private var listeners: [Link: any Listener] = [:]
+    private var listeners: [PeerLink: any Listener] = [:]
     private var connectionCount = 0
     /// How often a cut or a delay has held something back, which proves that a fault struck.
     private(set) var holdCount = 0
@@ -49,7 +49,7 @@ package actor ProxyNetwork {
     /// - Throws: `StreamError` if a proxy cannot listen.
     package func apply(_ state: NetworkState) throws(StreamError) {
         self.state = state
-        for link in Link.all(among: self.targets.keys.sorted()) {
+        for link in PeerLink.all(among: self.targets.keys.sorted()) {
             // A killed node's kernel refuses connections, which is how its peers notice the kill.
             if link.to == state.killed, state.connects(link) {
                 self.listeners.removeValue(forKey: link)?.close()
@@ -69,7 +69,8 @@ package actor ProxyNetwork {
         self.listeners = [:]
     }
 
-    private func accept(from listener: any Listener, on link: Link, to target: SocketAddress) async
+    private func accept(from listener: any Listener, on link: PeerLink, to target: SocketAddress)
+        async
     {
         while true {
             let dialer: any ByteStream
@@ -78,7 +79,8 @@ package actor ProxyNetwork {
         }
     }
 
-    private func serve(_ dialer: any ByteStream, on link: Link, to address: SocketAddress) async {
+    private func serve(_ dialer: any ByteStream, on link: PeerLink, to address: SocketAddress) async
+    {
         self.connectionCount += 1
         defer {
             self.connectionCount -= 1
@@ -100,7 +102,8 @@ package actor ProxyNetwork {
     }
 
     /// Copies one direction of a connection until it ends.
-    private func forward(from source: any ByteStream, to sink: any ByteStream, on link: Link) async
+    private func forward(from source: any ByteStream, to sink: any ByteStream, on link: PeerLink)
+        async
     {
         do {
             while true {

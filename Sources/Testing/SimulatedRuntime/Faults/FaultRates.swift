@@ -54,7 +54,7 @@ package struct FaultRates: Sendable, Equatable {
         @Label("for") package var length: ClosedRange<Duration>
     }
 
-    package var link = LinkConditions.local
+    package var link = NetworkConditions.local
     package var disk = DiskConditions()
     /// The only machine whose disk may corrupt data; see `diskErrors`.
     private(set) var corruptingMachine: Int?
@@ -81,7 +81,7 @@ package struct FaultRates: Sendable, Equatable {
         var rates = FaultRates()
         let shortest = Duration.microseconds(generator.below(5000))
         let spread = Duration.microseconds(100 + generator.below(50_000))
-        rates.link = LinkConditions(
+        rates.link = NetworkConditions(
             delay: shortest...(shortest + spread),
             lossProbability: generator.chance(0.5) ? generator.number(in: 0...0.1) : 0)
         rates.disk.syncTime = .microseconds(100)...(.microseconds(200 + generator.below(20_000)))

@@ -10,7 +10,7 @@ import Primitives
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedNetwork: @unchecked Sendable {
     /// The conditions of every path between two machines.
-    package var conditions = LinkConditions.local
+    package var conditions = NetworkConditions.local
 
     /// The maximum number of unread bytes in one direction of a connection.
     package var streamBufferBytes = 256 << 10
@@ -189,7 +189,7 @@ extension SimulatedNetwork {
         return time
     }
 
-    private func conditions(of path: NetworkPath) -> LinkConditions {
+    private func conditions(of path: NetworkPath) -> NetworkConditions {
         guard path.from != path.to else { return .loopback }
         guard !self.losses.isEmpty, let loss = self.losses[path] else { return self.conditions }
         var conditions = self.conditions

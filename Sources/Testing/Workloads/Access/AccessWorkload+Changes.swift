@@ -158,7 +158,8 @@ extension AccessWorkload {
             return
         }
         self.links.append(
-            Link(target: link["path"]?.text ?? "", file: file, creator: actor, id: link["id"]?.text)
+            CreatedLink(
+                target: link["path"]?.text ?? "", file: file, creator: actor, id: link["id"]?.text)
         )
     }
 
@@ -179,7 +180,7 @@ extension AccessWorkload {
         }
         guard let target, let content = file.content?.candidates(since: began) else { return }
         self.links.append(
-            Link(
+            CreatedLink(
                 target: target, file: file, creator: guest, id: nil,
                 signed: (content.map(\.value), began)))
     }

@@ -71,7 +71,7 @@ extension AccessWorkload {
     }
 
     @discardableResult
-    func follow(_ link: Link, through machine: SimulatedNode) async -> Bool {
+    func follow(_ link: CreatedLink, through machine: SimulatedNode) async -> Bool {
         let (file, user) = (link.file, link.creator.user)
         let request = Request(
             client: self.admin.client.anonymous, method: "GET", target: link.target,

@@ -15,12 +15,12 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
     typealias Session = PermissionModel.Session
     typealias Request = AccessChecker.Request
 
-    /// A shared link or a signed URL.
-    struct Link {
+    /// A share link or a signed URL.
+    struct CreatedLink {
         let target: String
         let file: Item
         let creator: Session
-        /// A shared link's ID, or `nil` for a signed URL.
+        /// A share link's ID, or `nil` for a signed URL.
         let id: String?
         let isRevoked = Register(false)
         /// The content of the version that a signed URL names.
@@ -36,7 +36,7 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
     var random: SeededGenerator
     /// The administrator's session, followed by the guests' in the order of their creation.
     var sessions: [Session] = []
-    var links: [Link] = []
+    var links: [CreatedLink] = []
     var writeCount = 0
 
     package init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator) {

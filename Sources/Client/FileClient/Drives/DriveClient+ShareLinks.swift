@@ -1,0 +1,93 @@
+import APIDocuments
+import Formats
+import HTTPSyntax
+
+/// The settings of a new link, or the changes to an existing one.
+package struct ShareLinkSettings: Sendable {
+    /// The lifetime from now, or `nil` for a link that never expires.
+    package var expiresInSeconds: Int64?
+    package var password: String?
+    package var label: String?
+    /// The heading that the visitors of a file request see.
+    package var title: String?
+    /// Whether the link is a file request: visitors can upload to the folder, but not see it.
+    package var collectsFiles = false
+    /// The download limit, or `nil` if there is none.
+    package var maxDownloads: Int?
+
+    /// The allowed lifetimes in seconds: up to ten years.
+    package static let expiresRange: ClosedRange<Int64> = 1...(10 * 365 * 86_400)
+    package static let downloadsRange = 1...1_000
+
+    package init() {}
+
+    var document: JSONValue {
+        let members: [JSONValue.Member] = [
+            .init("lifetime_seconds", self.expiresInSeconds.map { Int($0) }.json),
+            .init("password", self.password.json), .init("label", self.label.json),
+            .init("title", self.title.json), .init("max_downloads", self.maxDownloads.json),
+            .init("role", self.collectsFiles ? .text(ShareRole.uploader.rawValue) : .null),
+        ]
+        // A null would reset the setting.
+        return .object(members.filter { $0.value != .null })
+    }
+}
+
+extension DriveClient {
+    /// Creates a link and returns its URL. A retry after a lost response may leave a second link.
+    package func link(
+        to file: FileDocument, _ options: ShareLinkSettings
+    ) async throws(FileClientError) -> String {
+        try await self.linkURL(from: ["files", file.id, "links"], options.document, to: file)
+    }
+
+    /// Returns the URL of an existing link, or `nil` if the item has no link with this ID.
+    package func url(
+        ofLink id: String, to file: FileDocument
+    ) async throws(FileClientError) -> String? {
+        guard try await self.has(link: id, to: file) else { return nil }
+        return try await self.linkURL(
+            from: ["files", file.id, "links", id, "reveal"], nil, to: file)
+    }
+
+    private func linkURL(
+        from endpoint: [String], _ document: JSONValue?, to file: FileDocument
+    ) async throws(FileClientError) -> String {
+        let response = try await self.send(.post, endpoint, document, about: file.path)
+        let path = try response.decode(ShareLinkURLDocument.self).path
+        guard path.utf8.first == .slash else { throw .malformedResponse(subject: file.path) }
+        return "\(response.edge)\(path)"
+    }
+
+    /// Returns the links to a file or folder, including inactive ones.
+    package func links(to file: FileDocument) async throws(FileClientError) -> [ShareLinkDocument] {
+        try await self.list(["files", file.id, "links"], about: file.path)
+    }
+
+    private func has(link id: String, to file: FileDocument) async throws(FileClientError) -> Bool {
+        try await self.links(to: file).contains { $0.settings.id == id }
+    }
+
+    /// Updates a link without changing its URL. Options that are not set keep their values.
+    ///
+    /// - Returns: `false` if the item has no link with this ID.
+    package func change(
+        link id: String, to file: FileDocument, _ options: ShareLinkSettings
+    ) async throws(FileClientError) -> Bool {
+        guard try await self.has(link: id, to: file) else { return false }
+        _ = try await self.send(
+            .patch, ["files", file.id, "links", id], options.document, about: file.path)
+        return true
+    }
+
+    /// Revokes a link. Returns `false` if the item has no link with this ID.
+    package func revoke(
+        link id: String, to file: FileDocument
+    ) async throws(FileClientError) -> Bool {
+        guard try await self.has(link: id, to: file) else { return false }
+        // A retry after a lost response finds the link already gone.
+        _ = try await self.send(
+            .delete, ["files", file.id, "links", id], about: file.path, accepting: [.notFound])
+        return true
+    }
+}

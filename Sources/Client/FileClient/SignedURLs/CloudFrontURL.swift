@@ -1,0 +1,59 @@
+import HTTPSyntax
+import Primitives
+import Signing
+
+/// A CloudFront-style signed URL.
+package struct CloudFrontURL: Sendable {
+    /// The edge in the URL.
+    package let edge: EdgeAddress
+    let claim: CloudFrontClaim
+    let policy: CloudFrontPolicy
+    private let rawPath: [UInt8]
+    private let rawQuery: [UInt8]
+
+    /// Returns `nil` if the text is not such a URL.
+    package init?(_ text: String) {
+        guard let scheme = ["http://", "https://"].first(where: { text.hasPrefix($0) }) else {
+            return nil
+        }
+        let rest = text.utf8.dropFirst(scheme.utf8.count)
+        let host = rest.prefix { $0 != .slash }
+        let target = rest[host.endIndex...].prefix { $0 != UInt8(ascii: "#") }
+        guard let edge = EdgeAddress(scheme + String(decoding: host, as: UTF8.self)),
+            let mark = target.firstIndex(of: UInt8(ascii: "?"))
+        else { return nil }
+        self.edge = edge
+        self.rawPath = Array(target[..<mark])
+        self.rawQuery = Array(target[target.index(after: mark)...])
+        do throws(SignedURLRefusal) {
+            guard let claim = try CloudFrontClaim.read(rawQuery: self.rawQuery) else { return nil }
+            self.claim = claim
+            self.policy = try claim.policy()
+        } catch { return nil }
+    }
+
+    /// The decoded `BUCKET/KEY` of the URL.
+    var target: String {
+        let name = PercentCoding.decode(self.rawPath.dropFirst()) ?? []
+        return String(decoding: name, as: UTF8.self)
+    }
+
+    /// Returns the request that a client sends when it opens the URL.
+    func request(now: Timestamp) -> CloudFrontRequest {
+        CloudFrontRequest(
+            method: "GET", host: Array(self.edge.host.utf8), rawPath: self.rawPath[...],
+            client: nil, now: now)
+    }
+
+    /// Returns a GET request for the first byte. A HEAD response would lack the reason for a
+    /// refusal.
+    func firstByte() throws(HeaderError) -> OutgoingRequest {
+        var headers = HeaderBlock()
+        try headers.add("Range", "bytes=0-0")
+        return try OutgoingRequest(
+            .get,
+            target: String(
+                decoding: self.rawPath + [UInt8(ascii: "?")] + self.rawQuery, as: UTF8.self),
+            host: self.edge.host, headers: headers)
+    }
+}

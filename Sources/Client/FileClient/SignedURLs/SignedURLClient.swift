@@ -1,0 +1,165 @@
+import Cryptography
+import Formats
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+import Signing
+
+/// Creates, checks and revokes signed URLs.
+///
+/// Requests throw `FileClientError.refused` if an edge rejects them, and `.retriesExhausted` if
+/// every attempt fails.
+package struct SignedURLClient: Sendable {
+    let edges: EdgeClient
+    let environment: any Environment
+    /// The maximum number of concurrent requests.
+    let jobs: Int
+
+    /// Creates a signed URL.
+    package func create(_ wanted: SignedURLOptions) async throws(FileClientError) -> IssuedURL {
+        let isFolder = wanted.scope == .prefix
+        var request = EdgeRequest(
+            .post, prefix: "/f/",
+            isFolder ? wanted.path.with(key: wanted.path.folderPrefix) : wanted.path,
+            query: wanted.query)
+        // A whole bucket needs a trailing slash, like any folder.
+        if isFolder, wanted.path.isBucket { request.rawPath.append(.slash) }
+        let response = try await self.edges.fetch(request)
+        let document = JSONValue(response.body)
+        guard let target = document?["path"]?.text, let expires = document?["expires"]?.text,
+            target.utf8.first == .slash
+        else { throw .malformedResponse(subject: wanted.path.description) }
+        return IssuedURL(edge: response.edge, target: target, expires: expires)
+    }
+
+    /// Creates `count` signed URLs, to `path.key` followed by eight digits counting from 00000000.
+    package func create(
+        _ wanted: SignedURLOptions, count: Int
+    ) async throws(FileClientError) -> [IssuedURL] {
+        var urls: [IssuedURL] = []
+        for start in stride(from: 0, to: count, by: self.jobs) {
+            let numbers = start..<min(count, start + self.jobs)
+            let made = await withTaskGroup(
+                of: (Int, Result<IssuedURL, FileClientError>).self
+            ) { group in
+                for number in numbers {
+                    var numbered = wanted
+                    numbered.path = wanted.path.with(
+                        key: wanted.path.key + Self.eightDigits(number))
+                    let request = numbered
+                    group.addTask { (number, await self.urlResult(request)) }
+                }
+                var made: [(Int, Result<IssuedURL, FileClientError>)] = []
+                for await signedURL in group { made.append(signedURL) }
+                return made.sorted { $0.0 < $1.0 }
+            }
+            for (_, result) in made { urls.append(try result.get()) }
+        }
+        return urls
+    }
+
+    private func urlResult(_ request: SignedURLOptions) async -> Result<
+        IssuedURL, FileClientError
+    > {
+        do throws(FileClientError) { return .success(try await self.create(request)) } catch {
+            return .failure(error)
+        }
+    }
+
+    private static func eightDigits(_ number: Int) -> String {
+        let digits = String(number)
+        return String(repeating: "0", count: max(0, 8 - digits.utf8.count)) + digits
+    }
+
+    /// Revokes a signed URL, which every edge rejects within a second. Only the bucket's owner may
+    /// do this.
+    package func revoke(_ url: ParsedSignedURL) async throws(FileClientError) {
+        _ = try await self.edges.fetch(Self.request(about: url, ("revoke", "link")))
+    }
+
+    /// Asks an edge whether a signed URL is valid for this machine.
+    package func validity(of url: ParsedSignedURL) async throws(FileClientError)
+        -> SignedURLValidity
+    {
+        var request = Self.request(about: url, ("check", "link"))
+        request.acceptedRefusals = [.forbidden]
+        let response = try await self.edges.fetch(request)
+        guard response.head.status == .forbidden else { return .valid }
+        return .refused(EdgeRefusal(status: .forbidden, body: response.body).message)
+    }
+
+    /// Returns whether a signed URL's object exists. Also returns `true` if this machine may not
+    /// use the signed URL.
+    package func hasTarget(_ signedURL: IssuedURL) async throws(FileClientError) -> Bool {
+        let url: ParsedSignedURL
+        do throws(ParsedSignedURL.Failure) { url = try ParsedSignedURL(signedURL.target) } catch {
+            throw .malformedResponse(subject: signedURL.target)
+        }
+        var request = EdgeRequest(.head, RemotePath(bucket: url.target))
+        request.rawPath = Array("/f/".utf8) + url.rawPath
+        request.query = url.signedURL.parameters
+        request.acceptedRefusals = [.notFound, .forbidden]
+        return try await self.edges.fetch(request).head.status != .notFound
+    }
+
+    private static func request(about url: ParsedSignedURL, _ call: (String, String)) -> EdgeRequest
+    {
+        var request = EdgeRequest(.post, prefix: "/f/", RemotePath(bucket: url.target))
+        request.rawPath = Array("/f/".utf8) + url.rawPath
+        request.query = [call] + url.signedURL.parameters
+        return request
+    }
+
+    /// Revokes all existing signed URLs into a bucket.
+    package func revokeAll(into bucket: String) async throws(FileClientError) {
+        _ = try await self.edges.fetch(
+            EdgeRequest(
+                .post, prefix: "/f/", RemotePath(bucket: bucket), query: [("revoke", "all")]))
+    }
+
+    /// Revokes a signed URL and all others with the same policy. Only the bucket's owner may do
+    /// this.
+    package func revoke(_ url: CloudFrontURL) async throws(FileClientError) {
+        let number = url.claim.revocationID(
+            for: url.request(now: self.environment.wallClock), sha256: SHA256.hash)
+        var request = EdgeRequest(.post, prefix: "/f/", RemotePath(bucket: ""))
+        request.rawPath += PercentCoding.encode(url.target.utf8, keepingSlashes: true)
+        request.subject = url.target
+        request.query = [
+            ("revoke", "signed"), ("number", String(number, radix: 16)),
+            ("until", "\(url.policy.expirySeconds)"),
+        ]
+        _ = try await self.edges.fetch(request)
+    }
+
+    /// Opens a signed URL to check whether it is valid.
+    package func validity(of url: CloudFrontURL) async throws(FileClientError) -> SignedURLValidity
+    {
+        let request: OutgoingRequest
+        do throws(HeaderError) { request = try url.firstByte() } catch {
+            throw .unsendable(subject: url.target)
+        }
+        let reply: (status: Status, body: [UInt8])
+        do throws(HTTPClientError) {
+            let response = try await self.edges.exchange(request, with: url.edge)
+            reply = (
+                response.head.status,
+                try await response.collect(limit: TransferBounds.maxResponseBytes)
+            )
+        } catch {
+            throw .retriesExhausted(
+                subject: url.target, edge: url.edge,
+                last: try EdgeFailure(error, at: url.edge, subject: url.target), reason: nil,
+                attempts: 1)
+        }
+        let refusal = EdgeRefusal(status: reply.status, body: reply.body)
+        switch reply.status {
+        case .forbidden: return .refused(refusal.message)
+        // The object is empty or missing, but the URL itself is valid.
+        case .rangeNotSatisfiable, .notFound: return .valid
+        case let status where status.isSuccess: return .valid
+        default: throw .refused(refusal, subject: url.target)
+        }
+    }
+}

@@ -1,0 +1,103 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Changes the settings of a share link. Its URL stays the same.
+@Wire package struct ChangeShareLink: ItemCommand {
+    package static let rules = CommandRules(tag: 84, scope: .dataGroups, proposer: .edge)
+
+    @Label("_") package let token: TokenHash
+    @Label("in") package let drive: BucketName
+    /// The acting user, who must be a manager of the item.
+    @Label("by") @Convertible package let subject: Subject
+    @Label("_") package let changes: ShareLinkChanges
+
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let entry = tree.entry
+        let key = Tables.links[self.drive.slot, self.token.sha256]
+        guard var link = try entry.view.get(key),
+            link.item.drive == self.drive
+        else { throw DriveRefusal.noSuchItem }
+        let target = try tree.view.require(
+            ItemPath(from: link.item.number), for: self.subject, as: .manager, trash: .included)
+        guard target.item.isFolder || self.changes.role != .uploader else {
+            throw DriveRefusal.wrongKind
+        }
+        let before = link
+        link.change(self.changes, now: entry.now)
+        guard link != before else {
+            return try tree.report(target, as: nil)
+        }
+        try entry.set(key, to: link)
+        entry.invalidateAccess(to: self.drive)
+        return try tree.report(
+            target, as: .linkChanged,
+            AuditDetails(of: link, after: before))
+    }
+}
+
+/// New settings for a link. A `nil` property leaves its setting unchanged.
+@Wire package struct ShareLinkChanges: WireMessage, Equatable {
+    @Limit(CatalogLimits.userLabelBytes) package var label: String?
+    package var role: DriveRole?
+    /// The new lifetime, counted from when the command is applied.
+    package var lifetimeSeconds: NewSetting<UInt32>?
+    package var password: NewSetting<PasswordRecord>?
+    package var maxDownloads: NewSetting<UInt32>?
+    @Limit(CatalogLimits.userLabelBytes) package var title: String?
+}
+
+/// The new value of an optional setting. `none` clears the setting.
+package enum NewSetting<Value: Equatable & Sendable>: Equatable, Sendable {
+    case none
+    case value(Value)
+
+    package init(_ value: Value?) { self = value.map { .value($0) } ?? .none }
+
+    package var value: Value? {
+        switch self {
+        case .none: nil
+        case .value(let value): value
+        }
+    }
+}
+
+/// A value that a `NewSetting` can encode. Unlike a `WireMessage`, it may be an integer.
+package protocol EncodableSetting {
+    func encode(into writer: inout ByteWriter)
+    init(from reader: inout ByteReader) throws(FormatError)
+}
+
+extension PasswordRecord: EncodableSetting {}
+extension Timestamp: EncodableSetting {}
+
+extension UInt32: EncodableSetting {
+    package func encode(into writer: inout ByteWriter) { writer.write(self) }
+    package init(from reader: inout ByteReader) throws(FormatError) { self = try reader.read() }
+}
+
+extension NewSetting: WireMessage where Value: EncodableSetting {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.value != nil)
+        self.value?.encode(into: &writer)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self = try reader.readBool() ? .value(Value(from: &reader)) : .none
+    }
+}
+
+extension ShareLink {
+    fileprivate mutating func change(_ changes: ShareLinkChanges, now: Timestamp) {
+        if let label = changes.label { self.label = label }
+        if let title = changes.title { self.title = title }
+        if let role = changes.role { self.options.role = role }
+        if let lifetime = changes.lifetimeSeconds {
+            self.expires = lifetime.value.map { now + .seconds(Int64($0)) }
+        }
+        if let password = changes.password { self.password = password.value }
+        if let limit = changes.maxDownloads { self.options.maxDownloads = limit.value }
+        // Downloads are only tracked while there is a limit.
+        if self.options.maxDownloads == nil { self.downloads = [] }
+    }
+}

@@ -1,0 +1,159 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// A share link, which gives anyone who has it access to an item.
+///
+/// Requests through a link act as its creator, restricted to this item and the link's role. The
+/// link therefore stops working when the creator loses access.
+@Wire package struct ShareLink: WireMessage, Equatable {
+    static let maxSecretBytes = 128
+
+    /// The hash of the link's secret.
+    package let token: TokenHash
+    package let item: DriveItem
+    package let creator: UserName
+    /// A name that the creator chose for the link.
+    @Limit(CatalogLimits.userLabelBytes) package internal(set) var label: String
+    package let created: Timestamp
+    /// When the link expires, or `nil` if it never does.
+    package internal(set) var expires: Timestamp?
+    /// The link's password, or `nil` if it has none.
+    package internal(set) var password: PasswordRecord?
+    package var options = ShareLinkOptions()
+    /// The counted downloads, oldest first. Empty unless there is a download limit.
+    @Limit(CatalogLimits.downloadsPerLink)
+    package internal(set) var downloads: [CountedDownload] = []
+    /// The link's secret, encrypted under the drive's key.
+    @Limit(Self.maxSecretBytes) package internal(set) var encryptedSecret: [UInt8] = []
+    /// The heading of a file request, or empty. Unlike the label, visitors see it.
+    @Limit(CatalogLimits.userLabelBytes) package internal(set) var title = ""
+
+    /// The subject under which requests through the link are authorized.
+    package var subject: Subject {
+        var subject = Subject(self.creator)
+        subject.scope = AccessScope(self.options.role, on: self.item)
+        return subject
+    }
+
+    /// What the fingerprints of resumable uploads through this link begin with.
+    package var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(8)) }
+}
+
+/// The permissions of a share link.
+@Wire package struct ShareLinkOptions: WireMessage, Equatable {
+    package var role: DriveRole = .viewer
+    /// The download limit, at most `CatalogLimits.downloadsPerLink`, or `nil` for unlimited.
+    package var maxDownloads: UInt32?
+}
+
+extension ShareLink {
+    /// Deletes links of one drive, and aborts the uploads that can't be finished without them.
+    static func delete(_ links: [ShareLink], in entry: OpenEntry) throws(StoreError) {
+        for link in links {
+            try entry.set(Tables.links[link.item.drive.slot, link.token.sha256], to: nil)
+        }
+        let requests = links.filter { $0.options.role == .uploader }
+        guard let drive = requests.first?.item.drive else { return }
+        // A scan for each link could exceed the command's row budget.
+        let uploads = try entry.view.fileUploads(in: drive) { upload in
+            guard upload.finished == nil, let fingerprint = upload.plan.fingerprint else {
+                return false
+            }
+            return requests.contains {
+                upload.user == $0.creator && fingerprint.starts(with: $0.uploadPrefix)
+            }
+        }
+        for upload in uploads { try entry.uploads.abort(UploadName(bucket: drive, id: upload.id)) }
+    }
+}
+
+/// Creates a share link to an item.
+@Wire package struct CreateShareLink: ItemCommand {
+    package static let rules = CommandRules(
+        tag: 75, scope: .dataGroups, proposer: .edge, grows: true)
+
+    @Label("_") package let token: TokenHash
+    @Label("to") package let path: ItemPath
+    @Label("in") package let drive: BucketName
+    /// The link's creator, who must be a manager of the item.
+    @Label("by") @Convertible package let subject: Subject
+    @Limit(CatalogLimits.userLabelBytes) package private(set) var label: String = ""
+    /// The link's lifetime, or `nil` if it never expires.
+    package private(set) var lifetimeSeconds: UInt32?
+    package private(set) var password: PasswordRecord?
+    package var options = ShareLinkOptions()
+    /// See `ShareLink.encryptedSecret`.
+    @Limit(ShareLink.maxSecretBytes) package var encryptedSecret: [UInt8] = []
+    /// See `ShareLink.title`.
+    @Limit(CatalogLimits.userLabelBytes) package var title = ""
+
+    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let entry = tree.entry
+        let target = try tree.view.require(self.path, for: self.subject, as: .manager)
+        guard target.item.isFolder || self.options.role != .uploader else {
+            throw DriveRefusal.wrongKind
+        }
+        let place = DriveItem(target.item.number, in: self.drive)
+        guard try entry.view.links(to: place).count < CatalogLimits.linksPerItem else {
+            throw DriveRefusal.limitReached
+        }
+        // A link never grants more access than its creator has.
+        var link = ShareLink(
+            token: self.token, item: place, creator: self.subject.user, label: self.label,
+            created: entry.now,
+            expires: self.lifetimeSeconds.map { entry.now + .seconds(Int64($0)) },
+            password: self.password)
+        link.options = self.options
+        link.encryptedSecret = self.encryptedSecret
+        link.title = self.title
+        try entry.set(Tables.links[self.drive.slot, self.token.sha256], to: link)
+        return try tree.report(
+            target, as: .linkCreated,
+            AuditDetails(of: link, after: nil))
+    }
+}
+
+/// Revokes a share link.
+@Wire package struct DeleteShareLink: ScopedCommand {
+    package static let rules = CommandRules(
+        tag: 76, scope: .dataGroups, proposer: .edge, isIdempotent: true)
+
+    @Label("_") package let token: TokenHash
+    @Label("in") package let drive: BucketName
+    /// The acting user, who must be the link's creator or a manager of the item.
+    @Label("by") @Convertible package let subject: Subject
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case linkDeleted = 60
+        case noSuchLink = 61
+    }
+
+    package var slot: Slot? { self.drive.slot }
+
+    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchLink }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard let link = try entry.view.get(Tables.links[self.drive.slot, self.token.sha256]),
+            link.item.drive == self.drive
+        else { return .noSuchLink }
+        let found = try entry.view.drive(self.drive).find(ItemPath(from: link.item.number))
+        guard try self.mayDelete(link, to: found.items, entry) else { return .noSuchLink }
+        try ShareLink.delete([link], in: entry)
+        entry.invalidateAccess(to: self.drive)
+        if let item = found.item, let tree = try entry.tree(of: self.drive) {
+            try entry.audit(
+                .linkDeleted, by: self.subject, item: item.number, name: tree.title(of: item),
+                in: self.drive, details: AuditDetails(of: link, after: link))
+        }
+        return .linkDeleted
+    }
+
+    private func mayDelete(
+        _ link: ShareLink, to items: [Item], _ entry: OpenEntry
+    ) throws(StoreError) -> Bool {
+        if link.creator == self.subject.user, self.subject.scope == nil { return true }
+        let access = try entry.view.drive(self.drive).access(of: self.subject, to: items)
+        return access?.role == .manager
+    }
+}

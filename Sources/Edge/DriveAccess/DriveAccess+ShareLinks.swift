@@ -1,0 +1,120 @@
+import Catalog
+import Cryptography
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Share links, which give access to an item without an account.
+extension DriveAccess {
+    /// The parameters of a link to create.
+    package struct NewShareLink: Sendable {
+        package var label = ""
+        package var title = ""
+        /// The link's lifetime, or `nil` if it never expires.
+        package var lifetimeSeconds: UInt32?
+        /// The link's password, or `nil` if it needs none.
+        package var password: String?
+        package var options = ShareLinkOptions()
+
+        package init() {}
+    }
+
+    /// Counts a step of a download against the link's limit. Returns `false` if it would exceed the
+    /// limit.
+    ///
+    /// - Parameter sizeBytes: The size of the whole file or archive.
+    package func count(
+        _ step: CountDownload.Step, of ticket: DownloadTicket, sizeBytes: UInt64,
+        by link: ShareLink, deadline: Instant
+    ) async throws -> Bool {
+        let count = CountDownload(
+            step, of: ticket, sizeBytes: sizeBytes, by: link.token, in: link.item.drive.slot)
+        return try await self.submit(count, deadline: deadline) == .downloadCounted
+    }
+
+    // MARK: Opening
+
+    /// A valid link, and the subject that its visitors act as.
+    package struct OpenedShareLink: Sendable {
+        package let link: ShareLink
+        package let subject: Subject
+    }
+
+    /// Resolves a link's token. Returns `nil` if the link is unknown or no longer valid.
+    ///
+    /// - Parameter address: The client's address, for the audit log.
+    package func link(
+        _ text: String, address: String, deadline: Instant
+    ) async throws -> OpenedShareLink? {
+        guard let secret = BearerToken(text), secret.kind == .link else { return nil }
+        let link: ShareLink
+        do {
+            link = try await self.query(
+                ShareLinkQuery(TokenHash(of: text), in: secret.slot), deadline: deadline)
+        } catch is DriveRefusal {
+            return nil
+        }
+        guard !self.hasExpired(link),
+            case .active(var subject) = try await self.state(of: link, deadline: deadline)
+        else { return nil }
+        subject.scope = link.subject.scope
+        subject.origin = RequestOrigin(
+            address: address,
+            label: link.label.isEmpty
+                ? "link" : "link: \(link.label)".prefix(bytes: CatalogLimits.userLabelBytes))
+        return OpenedShareLink(link: link, subject: subject)
+    }
+
+    /// Whether a link is active, or why it isn't.
+    package enum ShareLinkState: Equatable, Sendable {
+        /// The link works. `creator` has the creator's full permissions.
+        case active(creator: Subject)
+        case expired
+        /// The link has reached its download limit.
+        case usedUp
+        /// The item is in the trash.
+        case itemDeleted
+        case creatorRemoved
+        /// The link works again when its creator is enabled.
+        case creatorDisabled
+        /// The creator is no longer a manager of the item.
+        case creatorLostRole
+    }
+
+    package struct ListedShareLink: Sendable {
+        package let link: ShareLink
+        package let state: ShareLinkState
+    }
+
+    /// Checks cluster time, because a group's time doesn't advance while the group is idle.
+    func hasExpired(_ link: ShareLink) -> Bool {
+        link.expires.map { $0 <= self.clusterTime } ?? false
+    }
+
+    /// Checks that the link's creator could still create it, and that its item exists.
+    func state(of link: ShareLink, deadline: Instant) async throws -> ShareLinkState {
+        do {
+            let creator = try await self.query(UserQuery(link.creator), deadline: deadline)
+            guard !creator.isDisabled else {
+                return creator.isRemoved ? .creatorRemoved : .creatorDisabled
+            }
+            var subject = Subject(link.creator)
+            subject.teams = creator.teams
+            let located = try await self.find(
+                ItemPath(from: link.item.number), in: link.item.drive, for: subject,
+                deadline: deadline
+            ).located
+            guard located.role >= .manager else { return .creatorLostRole }
+            return located.isPresent ? .active(creator: subject) : .itemDeleted
+        } catch is DriveRefusal {
+            return .creatorLostRole
+        }
+    }
+}
+
+extension ShareLink {
+    /// Whether the link has reached its download limit.
+    package var isUsedUp: Bool {
+        self.options.maxDownloads.map { self.downloads.count >= $0 } ?? false
+    }
+}

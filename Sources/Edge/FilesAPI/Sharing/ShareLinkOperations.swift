@@ -1,0 +1,205 @@
+import APIDocuments
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// Share links, which give anyone who has the URL access to a file or folder.
+enum ShareLinkOperations {
+    private static let maxLifetimeSeconds: UInt64 = 10 * 365 * 86_400
+    private static let settings = [
+        "label", "title", "password", "lifetime_seconds", "role", "max_downloads",
+    ]
+
+    static func list(_ request: FilesRequest) async throws {
+        let file = try request.file
+        try await GrantOperations.checkManager(of: file, request)
+        let links = try await request.drive(file.drive).links(to: file.path)
+        await request.respond(.ok, DocumentList(links.map(self.describe)))
+    }
+
+    /// The maximum number of links that `listNested` describes. It counts all of them.
+    private static let maxNestedShareLinks = 100
+
+    /// Lists the links that a move of the item to another drive would revoke.
+    static func listNested(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let drive = try request.drive(file.drive)
+        let (count, nested) = try await request.perform(as: .editor, on: file) {
+            let role = try await drive.find(file.path).role
+            guard role >= .editor else { throw DriveRefusal.forbidden }
+            return try await drive.nestedLinks(
+                below: file.path.start, limit: Self.maxNestedShareLinks)
+        }
+        let items = try await request.userDrives.locatedItems(of: nested.map(\.item))
+        let links = nested.compactMap { link in
+            items[link.item].map {
+                FileShareLinkDocument(
+                    settings: self.describe(link), file: .make($0, in: file.drive))
+            }
+        }
+        await request.respond(.ok, NestedShareLinksDocument(count: count, links: links))
+    }
+
+    private static func describe(_ listed: DriveAccess.ListedShareLink) -> ShareLinkDocument {
+        let (status, detail) = self.describe(listed.state, of: listed.link)
+        return ShareLinkDocument(
+            settings: self.describe(listed.link), status: status, detail: detail)
+    }
+
+    /// Returns a link's settings, without its status.
+    static func describe(_ link: ShareLink) -> ShareLinkSettingsDocument {
+        ShareLinkSettingsDocument(
+            id: link.token.id, label: link.label, title: link.title, createdBy: link.creator.text,
+            createdAt: ISOTime.text(link.created), expiresAt: link.expires.map(ISOTime.text),
+            password: link.password != nil, role: "\(link.options.role)",
+            downloads: Int(link.downloads.count),
+            maxDownloads: link.options.maxDownloads.map { Int($0) })
+    }
+
+    /// Returns a machine-readable status, and for an inactive link the reason for users.
+    private static func describe(
+        _ state: DriveAccess.ShareLinkState, of link: ShareLink
+    ) -> (status: String, detail: String?) {
+        switch state {
+        case .active: ("active", nil)
+        case .expired: ("expired", "it has expired")
+        case .usedUp: ("used-up", "it has reached its download limit")
+        case .itemDeleted: ("deleted", "the item is in the trash")
+        case .creatorRemoved: ("creator-removed", "the account of \(link.creator) was removed")
+        case .creatorDisabled: ("creator-disabled", "the account of \(link.creator) is disabled")
+        case .creatorLostRole:
+            ("creator-lost-role", "\(link.creator) is no longer a manager of the item")
+        }
+    }
+
+    /// Creates a link, and responds with its URL.
+    static func create(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let document = try await request.document()
+        try document.allow(only: Self.settings)
+        var link = DriveAccess.NewShareLink()
+        link.label = try self.text("label", document) ?? ""
+        link.title = try self.text("title", document) ?? ""
+        link.password = try self.password(document)
+        link.lifetimeSeconds = try self.lifetimeSeconds(document)
+        link.options.role = try self.role(document) ?? link.options.role
+        link.options.maxDownloads = try self.maxDownloads(document)
+        let secret = try await request.perform(as: .manager, on: file) {
+            try await request.drive(file.drive).createLink(link, to: file.path)
+        }
+        await request.respond(.created, self.describe(secret: secret.text, request))
+    }
+
+    /// Responds with the URL of an existing link, which is audited.
+    static func reveal(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let link = try await self.find(request, of: file).link
+        let item = try await request.find(file).item
+        let secrets = try await request.drive(file.drive).revealSecrets(of: [(link, item)])
+        guard let secret = secrets[link.token] else { throw Refusal(.internalError) }
+        await request.respond(.ok, self.describe(secret: secret, request))
+    }
+
+    private static func describe(secret: String, _ request: FilesRequest) -> ShareLinkURLDocument {
+        let path = "/s/\(secret)"
+        return ShareLinkURLDocument(
+            id: TokenHash(of: secret).id, url: request.exchange.url(of: path), path: path)
+    }
+
+    /// Changes the settings that the body names, and responds with the link.
+    static func change(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let document = try await request.document()
+        try document.allow(only: Self.settings)
+        var changes = ShareLinkChanges()
+        if document.has("label") { changes.label = try self.text("label", document) ?? "" }
+        if document.has("title") { changes.title = try self.text("title", document) ?? "" }
+        changes.role = try self.role(document)
+        if document.has("lifetime_seconds") {
+            changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(document))
+        }
+        if document.has("max_downloads") {
+            changes.maxDownloads = NewSetting(try self.maxDownloads(document))
+        }
+        let password = try self.password(document)
+        let (wanted, newPassword) = (changes, document.has("password") ? NewSetting(password) : nil)
+        let link = try await self.find(request, of: file).link
+        try await request.perform(as: .manager, on: file) {
+            try await request.drive(link.item.drive).change(link, wanted, password: newPassword)
+        }
+        await request.respond(.ok, self.describe(try await self.find(request, of: file)))
+    }
+
+    private static func find(
+        _ request: FilesRequest, of file: FileReference
+    ) async throws -> DriveAccess.ListedShareLink {
+        try await GrantOperations.checkManager(of: file, request)
+        let links = try await request.drive(file.drive).links(to: file.path)
+        guard let link = links.first(where: { $0.link.token.id == request.captures[1] }) else {
+            throw self.noSuchLink
+        }
+        return link
+    }
+
+    private static let noSuchLink = Refusal(
+        .notFound, code: "no-such-link", "There is no such link")
+
+    static func delete(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let subject = try request.subject
+        try await GrantOperations.checkManager(of: file, request)
+        let query = ShareLinksQuery(to: file.path, in: file.drive, for: subject)
+        let links = try await request.query(query)
+        guard let link = links.first(where: { $0.token.id == request.captures[1] }) else {
+            throw self.noSuchLink
+        }
+        let isRevoked = try await request.drive(link.item.drive).revoke(link)
+        guard isRevoked else { throw self.noSuchLink }
+        await request.respond(.noContent)
+    }
+    // MARK: Link settings
+
+    private static func text(_ name: String, _ document: JSONBody) throws -> String? {
+        try document.text(name, limitBytes: CatalogLimits.userLabelBytes)
+    }
+
+    private static func password(_ document: JSONBody) throws -> String? {
+        let password = try document.text("password", limitBytes: 1_024)
+        // An empty password is ambiguous: it could admit everyone or no one.
+        guard password != "" else {
+            throw Refusal.invalid(
+                "password", "password must not be empty. Leave it out for a link without one")
+        }
+        return password
+    }
+
+    private static func lifetimeSeconds(_ document: JSONBody) throws -> UInt32? {
+        guard let seconds = try document.number("lifetime_seconds") else { return nil }
+        guard (1...Self.maxLifetimeSeconds).contains(seconds) else {
+            throw Refusal.invalid(
+                "lifetime_seconds", "lifetime_seconds must be between 1 second and 10 years")
+        }
+        return UInt32(seconds)
+    }
+
+    private static func role(_ document: JSONBody) throws -> DriveRole? {
+        let role = try document.role("role")
+        guard role != .manager else {
+            throw Refusal.invalid("role", "A link's role must be viewer, uploader or editor")
+        }
+        return role
+    }
+
+    private static func maxDownloads(_ document: JSONBody) throws -> UInt32? {
+        guard let limit = try document.number("max_downloads") else { return nil }
+        guard (1...UInt64(CatalogLimits.downloadsPerLink)).contains(limit) else {
+            throw Refusal.invalid(
+                "max_downloads",
+                "max_downloads must be from 1 to \(CatalogLimits.downloadsPerLink)")
+        }
+        return UInt32(limit)
+    }
+}

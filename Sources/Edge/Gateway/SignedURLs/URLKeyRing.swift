@@ -1,0 +1,94 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import IORuntime
+import ObjectAccess
+import Primitives
+import Signing
+import Synchronization
+
+/// A source of the public keys that verify signed URLs.
+package protocol URLKeySource: Sendable {
+    func urlKeys(deadline: Instant) async throws -> [URLKey]
+}
+
+extension ClusterClient: URLKeySource {}
+
+/// Caches the public keys that verify signed URLs. If metadata is unavailable, the cached keys are
+/// used for up to 5 s, and then all signed URLs fail.
+final class URLKeyRing: Sendable {
+    typealias Keys = [URLKeyID: Ed25519PublicKey]
+
+    private static let refreshAge: Duration = .seconds(1)
+    private static let lifetime: Duration = .seconds(5)
+
+    private enum Name { case all }
+
+    private let environment: any Environment
+    private let source: any URLKeySource
+    private let cache = TTLCache<Name, Keys>(
+        lifetime: URLKeyRing.lifetime, refreshAge: URLKeyRing.refreshAge, maxEntries: 1,
+        maxNegativeEntries: 0)
+
+    init(environment: any Environment, source: any URLKeySource) {
+        self.environment = environment
+        self.source = source
+    }
+
+    func keys(deadline: Instant) async throws -> Keys {
+        let keys = try await self.cache.valueOrStale(
+            .all, in: self.environment, deadline: deadline
+        ) { deadline in
+            Self.usable(try await self.source.urlKeys(deadline: deadline))
+        }
+        return keys ?? [:]
+    }
+
+    /// Replaces stale keys, or throws.
+    func revalidate(deadline: Instant) async throws {
+        try await self.cache.revalidate(.all, in: self.environment, deadline: deadline) {
+            Self.usable(try await self.source.urlKeys(deadline: deadline))
+        }
+    }
+
+    private static func usable(_ all: [URLKey]) -> Keys {
+        var keys: Keys = [:]
+        for key in all {
+            guard key.algorithm == .ed25519, let id = UInt32(key.id),
+                let publicKey = Ed25519PublicKey(bytes: key.publicKey)
+            else { continue }
+            keys[URLKeyID(id)] = publicKey
+        }
+        return keys
+    }
+}
+
+/// Caches successful signature checks. Expiry and all other conditions are checked for each
+/// request.
+final class VerifiedURLs: Sendable {
+    /// The cache is cleared when it reaches this many entries, of about 1 KB each.
+    private static let maxCount = 8_192
+
+    private struct Name: Hashable {
+        let policy: SignedURLPolicy
+        let signature: [UInt8]
+        let publicKey: [UInt8]
+    }
+
+    private let names = Mutex<Set<Name>>([])
+
+    func contains(_ signedURL: SignedURL, by key: Ed25519PublicKey) -> Bool {
+        let name = Name(
+            policy: signedURL.policy, signature: signedURL.signature, publicKey: key.bytes)
+        return self.names.withLock { $0.contains(name) }
+    }
+
+    func insert(_ signedURL: SignedURL, by key: Ed25519PublicKey) {
+        let name = Name(
+            policy: signedURL.policy, signature: signedURL.signature, publicKey: key.bytes)
+        self.names.withLock { names in
+            if names.count >= Self.maxCount { names.removeAll() }
+            names.insert(name)
+        }
+    }
+}

@@ -1,0 +1,169 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import ObjectAccess
+import Primitives
+
+/// Folder listings and file previews.
+extension ShareLinkPage {
+    /// The decoded beginning of a text file.
+    struct Text {
+        let content: String
+        let isComplete: Bool
+
+        /// Decodes UTF-16 with a byte order mark, else UTF-8, else Latin-1. Returns `nil` for
+        /// binary content.
+        init?(_ bytes: [UInt8], isComplete: Bool) {
+            self.isComplete = isComplete
+            let boms: [(bytes: [UInt8], high: Int)] = [([0xff, 0xfe], 1), ([0xfe, 0xff], 0)]
+            if let bom = boms.first(where: { bytes.starts(with: $0.bytes) }) {
+                let units = stride(from: 2, to: bytes.count - 1, by: 2).map { at in
+                    UInt16(bytes[at + bom.high]) << 8 | UInt16(bytes[at + 1 - bom.high])
+                }
+                self.content = String(decoding: units, as: UTF16.self)
+                return
+            }
+            guard !bytes.contains(0) else { return nil }
+            // Truncation may have split the last character.
+            let lengths = isComplete ? 0...0 : 0...3
+            let text = lengths.lazy.compactMap {
+                String(validating: bytes.dropLast($0), as: UTF8.self)
+            }.first
+            var scalars = String.UnicodeScalarView()
+            if text == nil { scalars.append(contentsOf: bytes.map { Unicode.Scalar($0) }) }
+            self.content = text ?? String(scalars)
+        }
+    }
+
+    /// The largest PDF to preview. The browser keeps all of it in memory.
+    private static let maxPDFBytes: UInt64 = 200_000_000
+
+    /// Renders one page of a folder. `link.js` reads all pages into the web app's list.
+    ///
+    /// - Parameters:
+    ///   - hasPreviews: `false` if the link has a download limit, which previews would bypass.
+    ///   - acceptsUploads: Whether to include an upload form.
+    func folder(
+        _ page: FolderPage, at url: String, hasPreviews: Bool, acceptsUploads: Bool
+    ) -> [UInt8] {
+        let children =
+            page.children.filter(\.isFolder) + page.children.filter { !$0.isFolder }
+        let lines = children.map { child in
+            let childURL = ShareLinkRequest.url(of: child.name.utf8, in: url)
+            let thumbnail = hasPreviews ? Self.thumbnailURL(of: child, at: childURL, .small) : nil
+            let image = thumbnail.map {
+                "<img class=\"thumbnail\" src=\"\(Self.escape($0))\" alt=\"\" loading=\"lazy\">"
+            }
+            let type = child.isFolder ? "" : " data-type=\"\(Self.escape(child.mediaType ?? ""))\""
+            return """
+                <li data-size="\(child.bytes)"\(type)>\
+                <span class="thumbnail">\(Self.icon(FileType(of: child).icon))\(image ?? "")</span>\
+                <a href="\(childURL)">\(Self.visible(child.name.description))</a>\
+                \(Self.date(child.modified))<span>\(Self.size(child.bytes))</span></li>
+                """
+        }
+        let next = page.nextKey.map {
+            """
+            <a class="button" rel="next" href="\(url)?after=\(Base64.encodeForURL($0))">\
+            Next page</a>
+            """
+        }
+        let list =
+            lines.isEmpty
+            ? "<div class=\"message\">\(Self.icon("folder"))<p>This folder is empty.</p></div>"
+            : "<ul class=\"files\">\n\(lines.joined(separator: "\n"))\n</ul>"
+        return self.page(
+            """
+            <div class="listing" data-url="\(url)"\(hasPreviews ? " data-previews" : "")>
+            \(list)\(next ?? "")</div>
+            \(acceptsUploads ? Self.form(at: url, asksForName: false) : "")
+            """,
+            details: [Self.size(page.folder.item.bytes)],
+            action: lines.isEmpty ? "" : Self.button("Download all", "\(url)?archive"))
+    }
+
+    /// Renders the page of a file.
+    ///
+    /// - Parameters:
+    ///   - view: The kind of preview, or `nil` if there is none or the link has a download limit.
+    ///   - text: The content for a text or Markdown preview.
+    func file(_ item: Item, at url: String, view: FileType.Preview?, text: Text?) -> [UInt8] {
+        let source = "\(url)?show"
+        let name = Self.visible(item.name.description)
+        let preview: String
+        switch view {
+        case .image: preview = "<img src=\"\(source)\" alt=\"\(name)\">"
+        case .thumbnail:
+            preview =
+                Self.thumbnailURL(of: item, at: url, .large).map {
+                    "<img src=\"\(Self.escape($0))\" alt=\"\(name)\">"
+                } ?? Self.noPreview(of: item)
+        case .video: preview = "<video src=\"\(source)\" controls playsinline></video>"
+        case .audio: preview = "<audio src=\"\(source)\" controls></audio>"
+        case .pdf where item.bytes <= Self.maxPDFBytes:
+            preview = Self.noPreview(of: item, attributes: " data-pdf=\"\(url)?show\"")
+        case .markdown, .text:
+            preview =
+                text.map { Self.show($0, isMarkdown: view == .markdown) }
+                ?? Self.noPreview(of: item)
+        case .pdf, nil: preview = Self.noPreview(of: item)
+        }
+        return self.page(
+            "<div class=\"preview\">\(preview)</div>",
+            details: [Self.size(item.bytes), Self.date(item.modified)],
+            action: Self.button("Download", "\(url)?download"))
+    }
+
+    private static func noPreview(of item: Item, attributes: String = "") -> String {
+        """
+        <div class="message"\(attributes)>\(self.icon(FileType(of: item).icon))\
+        <p>No preview available. Download the file to view it.</p></div>
+        """
+    }
+
+    private static func show(_ text: Text, isMarkdown: Bool) -> String {
+        let type = isMarkdown && text.isComplete ? " data-markdown" : ""
+        let rest = "<p class=\"hint\">Preview truncated. Download the file to see all of it.</p>"
+        // HTML drops a newline directly after `<pre>`.
+        return "<pre\(type)>\n\(text.content.escapedForXML)</pre>\(text.isComplete ? "" : rest)"
+    }
+
+    private static func button(_ text: String, _ url: String) -> String {
+        "<a class=\"button primary\" href=\"\(url)\">\(self.icon("download"))\(text)</a>"
+    }
+
+    /// Returns the URL of an item's thumbnail, or `nil` if it can't have one.
+    static func thumbnailURL(of item: Item, at url: String, _ size: ThumbnailSize) -> String? {
+        guard item.mayHaveThumbnail, item.bytes > 0 else { return nil }
+        // The ETag in the URL changes with the content, so browsers may cache the thumbnail.
+        return "\(url)?thumbnail=\(item.etag)&size=\(size.name)"
+    }
+
+    /// Renders the date in UTC. `link.js` converts it to the visitor's time zone.
+    private static func date(_ time: Timestamp) -> String {
+        let months = [
+            "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
+        ]
+        let day = CalendarTime(time)
+        return """
+            <time datetime="\(ISOTime.text(time))">\
+            \(day.day) \(months[day.month - 1]) \(day.year)</time>
+            """
+    }
+
+    /// Formats a size as `core/format.js` does.
+    private static func size(_ bytes: UInt64) -> String {
+        if bytes < 1_000 { return "\(bytes) B" }
+        let units = ["KB", "MB", "GB", "TB", "PB"]
+        var (value, unit) = (Double(bytes) / 1_000, 0)
+        while value >= 999.5, unit < units.count - 1 {
+            value /= 1_000
+            unit += 1
+        }
+        let tenths = Int((value * 10).rounded())
+        return value < 9.95
+            ? "\(tenths / 10).\(tenths % 10) \(units[unit])"
+            : "\(Int(value.rounded())) \(units[unit])"
+    }
+}

@@ -1,0 +1,185 @@
+import Formats
+import Primitives
+
+/// Renders the HTML of a share link, with the web app's styles and icons. The page works without
+/// JavaScript; `link.js` enhances it.
+struct ShareLinkPage {
+    /// A breadcrumb.
+    struct Folder {
+        let name: String
+        let url: String
+    }
+
+    let title: String
+    /// The subtitle, such as "Shared by ada".
+    var origin: String?
+    /// The breadcrumbs, starting at the shared item.
+    var folders: [Folder] = []
+    /// The origin of the visitor's cache node, which `link.js` uses if it passes a probe.
+    var cacheOrigin: String?
+    /// The absolute URL of an image for previews in chats.
+    var image: String?
+
+    /// Escapes text for HTML, and replaces bidirectional control characters, which could disguise
+    /// an executable as an image.
+    static func escape(_ text: String) -> String {
+        var escaped = ""
+        for scalar in text.unicodeScalars {
+            switch scalar {
+            case "&": escaped += "&amp;"
+            case "<": escaped += "&lt;"
+            case ">": escaped += "&gt;"
+            case "\"": escaped += "&quot;"
+            case "\u{202a}"..."\u{202e}", "\u{2066}"..."\u{2069}": escaped += "\u{fffd}"
+            default: escaped.unicodeScalars.append(scalar)
+            }
+        }
+        return escaped
+    }
+
+    /// Escapes a name. An invisible name becomes a placeholder, as in the web app.
+    static func visible(_ name: String) -> String {
+        InvisibleText.matches(name) ? "␣" : self.escape(name)
+    }
+
+    static func icon(_ name: String) -> String {
+        """
+        <svg class="icon icon-\(name)" viewBox="0 0 24 24" aria-hidden="true">\
+        <use href="#\(name)"/></svg>
+        """
+    }
+
+    private func document(_ body: String) -> [UInt8] {
+        let files = "/ui/\(StaticAssets.version)"
+        let preview: [(name: String, value: String?)] = [
+            ("site_name", "Holdfast"), ("title", self.title), ("description", self.origin),
+            ("image", self.image),
+        ]
+        let openGraph = preview.compactMap { name, value in
+            value.map { "<meta property=\"og:\(name)\" content=\"\(Self.escape($0))\">" }
+        }
+        return Array(
+            """
+            <!doctype html>
+            <html lang="en">
+            <head>
+            <meta charset="utf-8">
+            <meta name="viewport" content="width=device-width, initial-scale=1">
+            <meta name="color-scheme" content="light dark">
+            <meta name="robots" content="noindex, nofollow">
+            \(openGraph.joined(separator: "\n"))
+            <title>\(Self.visible(self.title))</title>
+            <link rel="icon" href="\(files)/favicon.svg" type="image/svg+xml">
+            <link rel="stylesheet" href="\(files)/link.css">
+            <script type="module" src="\(files)/link.js"></script>
+            </head>
+            <body>
+            \(StaticAssets.icons)
+            \(body)
+            </body>
+            </html>
+
+            """.utf8)
+    }
+
+    /// Renders the layout around `content`.
+    ///
+    /// - Parameters:
+    ///   - details: HTML fragments for the subtitle.
+    ///   - action: The HTML of the primary button.
+    func page(_ content: String, details: [String] = [], action: String = "") -> [UInt8] {
+        let separator = Self.icon("chevron-right")
+        let folders = self.folders.map {
+            "<li><a href=\"\($0.url)\">\(Self.visible($0.name))</a>\(separator)</li>"
+        }
+        let list = "<ol>\(folders.joined())</ol>"
+        let path =
+            folders.isEmpty ? "" : "<nav class=\"breadcrumbs\" aria-label=\"Folders\">\(list)</nav>"
+        let origin = self.origin.map { [Self.escape($0)] } ?? []
+        let cache = self.cacheOrigin.map { " data-cache-node=\"\(Self.escape($0))\"" } ?? ""
+        return self.document(
+            """
+            <div class="link-page"\(cache)>
+            <header class="logo">\(Self.icon("holdfast"))Holdfast</header>
+            <main class="card">
+            <div class="title">
+            <div>\(path)
+            <h1>\(Self.visible(self.title))</h1>
+            <p class="hint">\((origin + details).joined(separator: " · "))</p>
+            </div>
+            \(action)
+            </div>
+            \(content)
+            </main>
+            </div>
+            """)
+    }
+
+    func message(_ text: String, icon: String = "warning", action: String = "") -> [UInt8] {
+        self.document(
+            """
+            <main class="message full-page">
+            \(Self.icon(icon))
+            <h1>\(Self.escape(self.title))</h1>
+            <p>\(Self.escape(text))\(text.hasByteSuffix(".") ? "" : ".")</p>\(action)
+            </main>
+            """)
+    }
+
+    func passwordForm(isWrong: Bool) -> [UInt8] {
+        self.document(
+            """
+            <main class="sign-in">
+            <div class="card">
+            \(Self.icon("holdfast"))
+            <h1>Holdfast</h1>
+            <form method="post">
+            <p>This link is password protected. Enter the password to continue.</p>
+            <label>Password <input name="password" type="password" required autofocus></label>
+            <p class="problem" role="alert">\(isWrong ? "Incorrect password." : "")</p>
+            <button class="button primary">Continue</button>
+            </form>
+            </div>
+            </main>
+            """)
+    }
+
+    // MARK: Uploads
+
+    /// Renders an upload form. The sender's name must precede the files, which are streamed.
+    static func form(at url: String, asksForName: Bool) -> String {
+        let name = """
+            <label>Your name
+            <input name="sender" type="text" autocomplete="name" maxlength="50" required>
+            </label>
+            """
+        return """
+            <form class="upload-form" action="\(url)" method="post" enctype="multipart/form-data">
+            \(asksForName ? name : "")
+            <label class="drop">\(Self.icon("upload"))\
+            <span>Drop files here, or click to browse</span>
+            <input name="file" type="file" multiple required></label>
+            <button class="button primary">Upload</button>
+            </form>
+            """
+    }
+
+    func fileRequest(at url: String) -> [UInt8] {
+        self.page(
+            """
+            \(Self.form(at: url, asksForName: true))
+            <p class="hint">Others with this link can't see your name or your files.</p>
+            """)
+    }
+
+    func received(_ names: [String], at url: String) -> [UInt8] {
+        let list = names.map { "<li>\(Self.icon("check"))<span>\(Self.visible($0))</span></li>" }
+        let text = names.isEmpty ? "No files were selected." : "Finished uploading:"
+        return self.page(
+            """
+            <p class="uploaded" role="status">\(text)</p>
+            <ul class="files">\(list.joined(separator: "\n"))</ul>
+            <a class="button" href="\(url)">Upload more files</a>
+            """)
+    }
+}

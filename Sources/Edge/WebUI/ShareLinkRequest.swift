@@ -1,0 +1,91 @@
+import Catalog
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// What a request below `/s/` asks for, and who is asking. URLs arrive with whatever mail programs
+/// and trackers have appended, so anything unknown is ignored.
+struct ShareLinkRequest {
+    enum Action { case download, show, thumbnail }
+
+    enum Client {
+        /// A browser that is navigating.
+        case browser
+        /// A program that fetches URLs which nobody has opened, such as a chat's preview robot.
+        case robot
+        /// curl, which by default doesn't follow redirects.
+        case curl
+        /// Another program that is made for downloading, or one that doesn't name itself.
+        case downloader
+        case unknown
+    }
+
+    /// Parts of a `User-Agent`, in lower case. HTTP libraries, such as Python's, don't belong here,
+    /// because robots and mail scanners use them too.
+    private static let downloaders = ["wget", "aria2", "httpie", "powershell", "rclone"]
+    private static let punctuation = Array(".,;:!?)]>'\"* ".utf8)
+
+    let secret: String
+    /// The path below the shared item, or `nil` if no item can have it.
+    let names: [ItemName]?
+    let client: Client
+    private let parameters: [QueryParameter]
+
+    init(_ head: RequestHead) {
+        let segments = head.path.dropFirst(WebUI.linkPrefix.count).split(
+            separator: UInt8(ascii: "/"))
+        let secret = (segments.first ?? []).prefix(BearerToken.textBytes)
+        self.secret = String(decoding: secret, as: UTF8.self)
+        let names = segments.dropFirst().compactMap { segment in
+            PercentCoding.decode(segment).flatMap { String(validating: $0, as: UTF8.self) }
+                .flatMap { ItemName($0) }
+        }
+        self.names = names.count == segments.dropFirst().count ? names : nil
+        self.parameters = QueryParameter.split(head.query ?? [])
+        self.client = Self.client(of: head)
+    }
+
+    private static func client(of head: RequestHead) -> Client {
+        if head.isRobot { return .robot }
+        if head.acceptsHTML { return .browser }
+        guard let agent = head.headers.text("user-agent")?.lowercased() else { return .downloader }
+        if agent.hasBytePrefix("curl/") { return .curl }
+        let isKnown = Self.downloaders.contains { agent.utf8.firstRange(of: $0.utf8) != nil }
+        return isKnown ? .downloader : .unknown
+    }
+
+    /// Returns a query parameter without decoding it. It is empty if it has no value.
+    subscript(name: String) -> String? {
+        self.parameters.first { $0.name.elementsEqual(name.utf8) }
+            .map { String(decoding: $0.value ?? [], as: UTF8.self) }
+    }
+
+    /// What the query asks for, or `nil` if that is left to the kind of client.
+    var action: Action? {
+        if self["thumbnail"] != nil { return .thumbnail }
+        if self["download"] != nil || self["archive"] != nil { return .download }
+        return self["show"] != nil ? .show : nil
+    }
+
+    var root: String { "/s/\(self.secret)" }
+
+    /// The URLs of the shared item and of each of `names`.
+    var urls: [String] {
+        (self.names ?? []).reduce(into: [self.root]) { urls, name in
+            urls.append(Self.url(of: name.utf8, in: urls[urls.count - 1]))
+        }
+    }
+
+    /// The URL without the end of a sentence that it stood in, or `nil` if it has no such end.
+    var pathWithoutPunctuation: String? {
+        guard let name = self.names?.last?.utf8, let folder = self.urls.dropLast().last else {
+            return nil
+        }
+        let count = name.reversed().prefix(while: Self.punctuation.contains).count
+        return count == 0 ? nil : Self.url(of: Array(name.dropLast(count)), in: folder)
+    }
+
+    static func url(of name: [UInt8], in folder: String) -> String {
+        "\(folder)/\(String(decoding: PercentCoding.encode(name), as: UTF8.self))"
+    }
+}

@@ -1,0 +1,241 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Share links: HTML pages for browsers, and raw content for other clients.
+///
+/// A request through a link acts as the link's creator, restricted to the shared item and its
+/// descendants.
+extension WebUI {
+    private static let childrenPerPage = 1_000
+
+    func respond(toLink exchange: APIExchange) async throws {
+        let request = ShareLinkRequest(exchange.head)
+        let found = try await self.hidingRefusals {
+            try await self.drives.link(
+                request.secret, address: exchange.auditAddress(exchange.clientAddress),
+                deadline: exchange.deadline)
+        }
+        guard let found else { throw Self.linkNotFound }
+        let link = found.link
+        let opened = ShareLinkVisit(
+            exchange: exchange, drives: self.drives, link: link, subject: found.subject)
+        guard try await self.checkPassword(of: link, request, exchange) else { return }
+        self.drives.requireLink(link, secret: request.secret)
+        switch (exchange.head.method, link.options.role) {
+        case (.get, .uploader), (.head, .uploader):
+            try await self.checkAcceptsUploads(opened)
+            await Self.respond(Self.uploadPage(of: link).fileRequest(at: request.root), exchange)
+        case (.get, _), (.head, _): try await self.open(opened, request, exchange)
+        case (.post, .uploader), (.post, .editor):
+            try await self.checkAcceptsUploads(opened)
+            try await self.receiveFiles(opened, at: request.root, exchange)
+        case (.put, .uploader) where request["upload"] != nil:
+            try await self.receiveResumably(opened, request, exchange)
+        default:
+            throw Refusal.methodNotAllowed(
+                but: link.options.role == .viewer ? "GET, HEAD" : "GET, HEAD, POST")
+        }
+    }
+
+    static let linkNotFound = Refusal(
+        .noSuchKey,
+        "This link has expired, was deleted, or is incomplete. Ask the sender for a new link"
+    )
+    private static let fileNotFound = Refusal(
+        .noSuchKey, "This file isn't in the shared folder. It may have been moved or deleted")
+
+    func hidingRefusals<Value>(
+        as refusal: Refusal = Self.linkNotFound, _ work: () async throws -> Value
+    ) async throws -> Value {
+        do { return try await work() } catch is DriveRefusal { throw refusal }
+    }
+
+    private func open(
+        _ opened: ShareLinkVisit, _ request: ShareLinkRequest, _ exchange: APIExchange
+    ) async throws {
+        let link = opened.link
+        guard let names = request.names else { throw Self.fileNotFound }
+        let found: FoundItem
+        do {
+            found = try await self.hidingRefusals(as: Self.fileNotFound) {
+                try await opened.drive.find(
+                    ItemPath(from: link.item.number, names), withBytes: true)
+            }
+        } catch {
+            guard error as? Refusal == Self.fileNotFound, let path = request.pathWithoutPunctuation
+            else {
+                throw error
+            }
+            return await Self.redirect(to: path, exchange)
+        }
+        guard found.located.isPresent else { throw Self.linkNotFound }
+        // The cache key says whether the client is a robot only for a URL without a query.
+        if link.password == nil, link.hasPreviews,
+            request.action != nil || exchange.head.query == nil
+        {
+            exchange.allowReuse(
+                until: link.expires, tags: [.drive(link.item.drive), .user(link.creator)],
+                age: .current)
+        }
+        switch request.action {
+        case .thumbnail where !found.item.isFolder:
+            try await self.sendThumbnail(of: found.item, opened, request, exchange)
+        case nil where request.client == .browser || request.client == .robot,
+            _ where request.client == .robot && !link.hasPreviews:
+            try await self.sendPage(of: found, opened, request, exchange)
+        case .download, .show, .thumbnail, nil:
+            try await self.countingDownload(by: link, request, exchange) {
+                try await self.sendContent(of: found, opened, request, exchange)
+            }
+        }
+    }
+
+    private func sendContent(
+        of found: FoundItem, _ opened: ShareLinkVisit, _ request: ShareLinkRequest,
+        _ exchange: APIExchange
+    ) async throws {
+        let (drive, subject) = (opened.link.item.drive, opened.subject)
+        guard let sums = found.item.sums else {
+            return try await FileResponse.serve(
+                found, in: drive, for: subject, of: self.drives, to: exchange,
+                isDownload: request.action != .show, mayCompress: true)
+        }
+        guard sums.files > ZipDownload.maxFiles else {
+            return try await FolderResponse.serveZip(
+                of: found.located, in: drive, for: subject, self.drives, to: exchange)
+        }
+        // A tar archive has no length that a download limit could count.
+        guard opened.link.options.maxDownloads == nil else {
+            throw Refusal(
+                .conflict, code: "too-large", "This folder is too large to download at once")
+        }
+        try await FolderResponse.serveTar(
+            of: found.located, in: drive, for: subject, self.drives, to: exchange)
+    }
+
+    private func sendPage(
+        of found: FoundItem, _ opened: ShareLinkVisit, _ request: ShareLinkRequest,
+        _ exchange: APIExchange
+    ) async throws {
+        let (link, item) = (opened.link, found.item)
+        // Downloads in progress can still resume, but no button on a page would work.
+        guard !link.isUsedUp || link.options.role == .editor else {
+            throw Self.downloadLimitReached
+        }
+        let urls = request.urls
+        let url = urls.last ?? request.root
+        var page = ShareLinkPage(
+            title: Self.name(of: item, in: link.item.drive),
+            origin: "Shared by \(link.creator.text)",
+            folders: try await self.folders(above: request.names ?? [], urls, opened),
+            cacheOrigin: self.cacheOrigin(for: link, exchange))
+        guard item.isFolder else {
+            if link.hasPreviews, link.password == nil {
+                page.image = ShareLinkPage.thumbnailURL(of: item, at: url, .medium).map(
+                    exchange.url)
+            }
+            let view = link.hasPreviews ? FileType(of: item).preview : nil
+            let text =
+                (view == .text || view == .markdown) && request.client == .browser
+                ? try await self.readText(found, opened, exchange) : nil
+            return await Self.respond(
+                page.file(item, at: url, view: view, text: text), exchange,
+                embedding: page.cacheOrigin)
+        }
+        let after = request["after"].flatMap { Base64.decodeForURL($0) }
+            .flatMap { CatalogLimits.itemKeyBytes.contains($0.count) ? $0 : nil }
+        let children = try await self.hidingRefusals {
+            try await opened.drive.page(
+                of: ItemPath(from: item.number), after: after, limit: Self.childrenPerPage)
+        }
+        let body = page.folder(
+            children, at: url, hasPreviews: link.hasPreviews,
+            acceptsUploads: link.options.role == .editor && urls.count == 1)
+        await Self.respond(body, exchange, embedding: page.cacheOrigin)
+    }
+
+    /// Returns the visitor's cache node, if the link's page should name it. The node learns the
+    /// link, so that must allow no uploads. It couldn't cache a link with a download limit, and
+    /// wouldn't get the cookie for a password.
+    private func cacheOrigin(for link: ShareLink, _ exchange: APIExchange) -> String? {
+        guard link.options.role == .viewer, link.password == nil, link.options.maxDownloads == nil,
+            let origin = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
+        else { return nil }
+        // Browsers block mixed content.
+        return exchange.isSecure && !origin.hasPrefix("https:") ? nil : origin
+    }
+
+    private static func name(of item: Item, in drive: BucketName) -> String {
+        item.number == .root ? drive.text : item.name.description
+    }
+
+    /// Returns the breadcrumbs from the shared item to the parent of a path.
+    private func folders(
+        above path: [ItemName], _ urls: [String], _ opened: ShareLinkVisit
+    ) async throws -> [ShareLinkPage.Folder] {
+        guard !path.isEmpty else { return [] }
+        let drive = opened.link.item.drive
+        let top = try await self.hidingRefusals {
+            try await opened.drive.find(ItemPath(from: opened.link.item.number))
+        }
+        let names = [Self.name(of: top.item, in: drive)] + path.dropLast().map(\.description)
+        return zip(names, urls).map { ShareLinkPage.Folder(name: $0, url: $1) }
+    }
+
+    // MARK: Previews
+
+    private static let maxTextBytes: UInt64 = 256 << 10
+
+    /// Reads the beginning of a file as text. Returns `nil` for binary content.
+    private func readText(
+        _ found: FoundItem, _ opened: ShareLinkVisit, _ exchange: APIExchange
+    ) async throws -> ShareLinkPage.Text? {
+        let drive = opened.link.item.drive
+        guard let object = found.object else { return nil }
+        self.drives.reads.note(found.item, in: drive, by: opened.subject, on: exchange.loop)
+        var bytes: [UInt8] = []
+        let reader = try await opened.drive.read(object, on: exchange.loop)
+        reader.restrict(to: 0..<Self.maxTextBytes)
+        while let next = try await reader.next() { bytes += next }
+        return ShareLinkPage.Text(bytes, isComplete: object.head.size <= Self.maxTextBytes)
+    }
+
+    private func sendThumbnail(
+        of file: Item, _ opened: ShareLinkVisit, _ request: ShareLinkRequest,
+        _ exchange: APIExchange
+    ) async throws {
+        let missing = Refusal(.noSuchKey, "This file has no thumbnail")
+        guard opened.link.hasPreviews else { throw missing }
+        let drive = opened.link.item.drive
+        let size = request["size"].flatMap { ThumbnailSize(name: $0) } ?? .small
+        let thumbnail = try await self.hidingRefusals {
+            try await opened.drive.thumbnail(
+                of: ItemPath(from: file.number), size: size, on: exchange.loop)
+        }
+        guard let thumbnail else { throw missing }
+        var response = ObjectResponse()
+        response.defaultMaxAge = 86_400
+        try await response.serve(thumbnail, in: drive, of: self.drives.objects, to: exchange)
+    }
+
+    static func respond(
+        _ page: [UInt8], _ exchange: APIExchange, embedding origin: String? = nil
+    ) async {
+        var headers = Self.headers(exchange, origin.map { Self.policy(connectingTo: [$0]) })
+        headers.addChecked("Cache-Control", "private, no-cache")
+        headers.addChecked("Content-Type", "text/html; charset=utf-8")
+        await exchange.respond(.ok, headers, body: page)
+    }
+}
+
+extension ShareLink {
+    /// A preview reveals the content, so it would bypass a download limit.
+    fileprivate var hasPreviews: Bool { self.options.maxDownloads == nil }
+}

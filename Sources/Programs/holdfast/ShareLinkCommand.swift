@@ -1,0 +1,155 @@
+import APIDocuments
+import FileClient
+import IORuntime
+import Settings
+
+/// `holdfast link` with a session: manages public links to files and folders in drives.
+struct ShareLinkCommand {
+    /// The options that links to buckets don't have.
+    static let ownOptions = [
+        "password-file", "label", "title", "copy", "revoke", "change", "downloads",
+    ]
+    static let ownFlags = ["upload"]
+    private static let termOptions = [
+        "expires", "password-file", "label", "title", "upload", "downloads",
+    ]
+
+    private enum Action {
+        case create
+        case list
+        case copy(String)
+        case change(String)
+        case revoke(String)
+    }
+
+    private let path: String
+    private let action: Action
+
+    init(_ words: [String], _ options: ParsedOptions) throws {
+        guard words.count == 1, let path = words.first else {
+            throw CommandError.usage("unexpected argument '\(options.operands.last ?? "")'")
+        }
+        for name in SignedURLArguments.flags + SignedURLArguments.values
+        where options.isGiven(name) && !["list", "expires"].contains(name) {
+            throw CommandError.usage(
+                "option '--\(name)' is only for links to buckets, which require an access key")
+        }
+        self.path = path
+        if options.flag("list") {
+            self.action = .list
+        } else if let id = options.value("copy") {
+            self.action = .copy(id)
+        } else if let id = options.value("revoke") {
+            self.action = .revoke(id)
+        } else if let id = options.value("change") {
+            self.action = .change(id)
+        } else {
+            self.action = .create
+        }
+        let allowed: [String] =
+            switch self.action {
+            case .create: Self.termOptions
+            case .list: ["list", "json"]
+            case .change: ["change"] + Self.termOptions
+            case .copy: ["copy"]
+            case .revoke: ["revoke"]
+            }
+        for name in ["list", "copy", "revoke", "change", "json"] + Self.termOptions
+        where options.isGiven(name) && !allowed.contains(name) {
+            throw CommandError.usage("option '--\(name)' cannot be used with this form of link")
+        }
+    }
+
+    func run(
+        _ drives: DriveClient, _ options: ParsedOptions, _ environment: RealEnvironment
+    ) async throws -> Int32 {
+        let wanted = try await Self.wanted(options, environment)
+        let found = try await drives.find(try await drives.resolve(self.path).description)
+        guard let file = found else {
+            throw CommandError.usage(
+                "\(self.path) is not in a drive that you can access; links to buckets require an "
+                    + "access key (HOLDFAST_KEY)")
+        }
+        guard file.isFolder || !wanted.collectsFiles else {
+            throw CommandError.usage(
+                "option '--upload' requires a folder, but \(file.path) is a file")
+        }
+        switch self.action {
+        case .create: return Self.write(try await drives.link(to: file, wanted) + "\n")
+        case .list:
+            let links = try await drives.links(to: file)
+            return ListedRows.write(links, options, json: Self.line, cells: Self.cells)
+        case .copy(let id):
+            guard let url = try await drives.url(ofLink: id, to: file) else {
+                return Self.notFound(id, file)
+            }
+            return Self.write(url + "\n")
+        case .change(let id):
+            guard try await drives.change(link: id, to: file, wanted) else {
+                return Self.notFound(id, file)
+            }
+            return Self.write("link updated; the URL is unchanged\n")
+        case .revoke(let id):
+            guard try await drives.revoke(link: id, to: file) else {
+                return Self.notFound(id, file)
+            }
+            return Self.write("link revoked\n")
+        }
+    }
+
+    private static func notFound(_ id: String, _ file: FileDocument) -> Int32 {
+        ErrorLine.write(
+            "link \(id) not found; see holdfast link \(file.path) --list")
+        return ExitStatus.notFound
+    }
+
+    private static func wanted(
+        _ options: ParsedOptions, _ environment: RealEnvironment
+    ) async throws -> ShareLinkSettings {
+        var wanted = ShareLinkSettings()
+        let sources = SettingSources(options: options)
+        wanted.expiresInSeconds = try sources.seconds(
+            "expires", in: ShareLinkSettings.expiresRange)
+        wanted.maxDownloads = try sources.number(
+            "downloads", in: ShareLinkSettings.downloadsRange)
+        wanted.password = try await ClientCommand.firstLine(
+            ofFile: "password-file", options, environment)
+        wanted.label = options.value("label")
+        wanted.title = options.value("title")
+        wanted.collectsFiles = options.flag("upload")
+        guard !wanted.collectsFiles || wanted.maxDownloads == nil else {
+            throw CommandError.usage("options '--upload' and '--downloads' cannot be used together")
+        }
+        return wanted
+    }
+
+    private static func write(_ text: String) -> Int32 {
+        Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+    }
+
+    private static func line(_ listed: ShareLinkDocument) -> JSONLine.Object {
+        let link = listed.settings
+        return [
+            "id": link.id, "label": link.label, "created": link.createdAt,
+            "createdBy": link.createdBy, "expires": link.expiresAt, "hasPassword": link.password,
+            "role": link.role, "downloads": link.downloads, "maxDownloads": link.maxDownloads,
+            "problem": listed.detail,
+        ]
+    }
+
+    private static func cells(_ listed: ShareLinkDocument) -> [String] {
+        let link = listed.settings
+        return [
+            link.id, ListTime.text(link.createdAt), link.createdBy,
+            link.expiresAt.map { "expires \(ListTime.text($0))" } ?? "no expiry",
+            link.password ? "password" : "", Self.use(of: link), link.label,
+            listed.detail.map { "inactive: \($0)" } ?? "",
+        ].filter { !$0.isEmpty }
+    }
+
+    private static func use(of link: ShareLinkSettingsDocument) -> String {
+        guard link.role != ShareRole.uploader.rawValue else { return "upload only" }
+        guard let limit = link.maxDownloads else { return "" }
+        return "\(link.downloads) of \(limit) downloads"
+    }
+}
