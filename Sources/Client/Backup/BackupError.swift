@@ -21,10 +21,10 @@ package enum BackupError: Error, Equatable, Sendable {
     case noBackup(name: String?)
     case cluster(ClusterError)
     case restoreRefused(RestoreRefusal)
-    /// Another process holds the lease.
+    /// Another process has the hold.
     case busy
-    /// Another process has held the lease since this one acquired it.
-    case leaseLost
+    /// Another process has taken the hold since this one acquired it.
+    case holdLost
     /// No store supplied an intact copy of this many chunks.
     case unreadableChunks(count: Int, first: ChunkName)
     case cancelled
@@ -66,7 +66,7 @@ extension BackupError: CustomStringConvertible {
         case .restoreRefused(let refusal): "\(refusal)"
         case .busy:
             "another backup or prune is running; if it was killed, try again in a minute"
-        case .leaseLost: "another backup or prune began while this one was stalled; try again"
+        case .holdLost: "another backup or prune began while this one was stalled; try again"
         case .cancelled: "cancelled"
         case .unreadableChunks(let count, let first):
             "no store has an intact copy of \(count) chunk(s), such as \(first); check "

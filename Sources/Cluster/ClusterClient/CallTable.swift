@@ -79,7 +79,7 @@ package enum CallTable {
             // Backups, which read every row and every encrypted chunk.
             Row(
                 callers: [.meta, .operator], kinds: [MetaCallKind.view, StoreCallKind.copyChunk],
-                commands: [SetBackupLease.self, RecordBackup.self]),
+                commands: [SetBackupHold.self, RecordBackup.self]),
 
             Row(callers: .operator, kinds: [StoreCallKind.scrub]),
             Row(callers: .operator, commands: CommandTable.commands(proposedBy: .operator)),

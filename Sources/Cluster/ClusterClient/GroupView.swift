@@ -6,7 +6,7 @@ import Primitives
 import Wire
 
 /// A group's rows at one log index, which a meta node has pinned for the holder of the
-/// `BackupLease`. It lasts until it is closed, the lease ends or the node stops.
+/// `BackupHold`. It lasts until it is closed, the hold ends or the node stops.
 @Wire package struct GroupView: WireMessage, Equatable {
     /// How long one read may take.
     private static let readTimeout = Duration.seconds(30)
@@ -51,7 +51,7 @@ import Wire
         throw .unavailable("node \(self.node) has lost its view of group \(self.group)")
     }
 
-    /// Lets the node free the view's disk space before the lease ends.
+    /// Lets the node free the view's disk space before the hold ends.
     package func close(_ cluster: ClusterClient) async {
         let call = ViewCall(group: self.group, action: .close(self.id))
         let deadline = cluster.environment.now + cluster.settings.attemptTimeout

@@ -231,7 +231,7 @@ final class CacheResponder: HTTPResponder {
                 client: self.client, loop: exchange.loop)
             content = .chunks(transfer)
             if head.size > Self.maxUnwatchedBytes {
-                watched = follower.watch(transfer, exchange.lease)
+                watched = follower.watch(transfer, exchange.authorization)
                 exchange.requireCredential(hasGracePeriod: true) { [bound = site.maxStaleness] in
                     try await transfer.isAuthorized(maxStaleness: bound, deadline: $0)
                 }

@@ -29,7 +29,7 @@ final class LeaseFollower: Sendable {
         let address: String
     }
 
-    private typealias Watched = (transfer: LeaseTransfer, access: AccessLease)
+    private typealias Watched = (transfer: LeaseTransfer, access: LiveAuthorization)
 
     private struct State {
         var cache: LeaseCache<ContentLease>
@@ -139,7 +139,7 @@ final class LeaseFollower: Sendable {
     /// Includes a transfer in the polls, and revokes `access` if the edge says so.
     ///
     /// - Returns: The number to pass to `unwatch`.
-    func watch(_ transfer: LeaseTransfer, _ access: AccessLease) -> UInt64 {
+    func watch(_ transfer: LeaseTransfer, _ access: LiveAuthorization) -> UInt64 {
         self.state.withLock { state in
             state.transferCount += 1
             state.transfers[state.transferCount] = (transfer, access)

@@ -48,20 +48,21 @@ package final class DriveAccess: Sendable {
         self.shared = nil
     }
 
-    /// Creates an instance for one request. It commits nothing once the request's lease is revoked.
-    package init(_ drives: DriveAccess, lease: AccessLease) {
-        self.objects = ObjectAccess(drives.objects, lease: lease)
+    /// Creates an instance for one request. It commits nothing once the request's authorization is
+    /// revoked.
+    package init(_ drives: DriveAccess, authorization: LiveAuthorization) {
+        self.objects = ObjectAccess(drives.objects, authorization: authorization)
         self.passwords = drives.passwords
         self.linkPasswords = drives.linkPasswords
         self.reads = drives.reads
         self.thumbnails = drives.thumbnails
         self.newFiles = drives.newFiles
         self.watchers = drives.watchers
-        self.shared = drives.withoutLease
+        self.shared = drives.withoutRequest
     }
 
     /// The instance for work that outlives a request or is shared between requests.
-    var withoutLease: DriveAccess { self.shared ?? self }
+    var withoutRequest: DriveAccess { self.shared ?? self }
 
     /// The deadline for a step of a long operation, such as one file of a copy, that starts now.
     var stepDeadline: Instant { self.environment.now + Self.stepTimeout }
@@ -321,7 +322,7 @@ package final class DriveAccess: Sendable {
         }
     }
 
-    // MARK: Revoking transfers in progress (see `AccessLease`)
+    // MARK: Revoking transfers in progress (see `LiveAuthorization`)
 
     /// Requires that the subject can see an item for as long as the request runs.
     package func requireReadPermission(to item: DriveItem, for subject: Subject) {
@@ -343,15 +344,15 @@ package final class DriveAccess: Sendable {
         }
     }
 
-    /// Registers a lease check that gets the subject with their current teams. If the drive refuses
-    /// one of its queries, the permission counts as revoked.
+    /// Registers an authorization check that gets the subject with their current teams. If the
+    /// drive refuses one of its queries, the permission counts as revoked.
     func require(
-        _ requirement: AccessLease.Requirement, of subject: Subject,
+        _ requirement: LiveAuthorization.Requirement, of subject: Subject,
         _ check: @escaping @Sendable (DriveAccess, Subject, Instant) async throws -> Bool
     ) {
-        let drives = self.withoutLease
+        let drives = self.withoutRequest
         let live = LiveSubject(subject, drives)
-        self.objects.metadata.lease?.require(requirement) { deadline in
+        self.objects.metadata.authorization?.require(requirement) { deadline in
             do {
                 return try await check(drives, try await live.current(deadline: deadline), deadline)
             } catch is DriveRefusal {
@@ -363,8 +364,8 @@ package final class DriveAccess: Sendable {
     /// Requires that a link keeps working, with the same password and role, for as long as the
     /// request runs.
     package func requireLink(_ link: ShareLink, secret: String) {
-        let drives = self.withoutLease
-        self.objects.metadata.lease?.require(.credential) { deadline in
+        let drives = self.withoutRequest
+        self.objects.metadata.authorization?.require(.credential) { deadline in
             let current = try await drives.link(secret, address: "", deadline: deadline)?.link
             return current?.options.role == link.options.role
                 && (current?.password == nil || current?.password == link.password)

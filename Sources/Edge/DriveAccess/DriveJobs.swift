@@ -16,18 +16,18 @@ package struct DriveJobs: Sendable {
     private static let maxConcurrency = 8
 
     private let drives: DriveAccess
-    /// Like `drives`, but bound to the lease of the request that starts a job.
-    private let leased: DriveAccess
+    /// Like `drives`, but bound to the authorization of the request that starts a job.
+    private let authorized: DriveAccess
     private let subject: Subject
     private let live: LiveSubject
     private let loop: any EventLoop
 
     package init(_ drives: DriveAccess, for subject: Subject, on loop: any EventLoop) {
         // A job outlives its request. It stops when its user is disabled or loses the permission.
-        self.drives = drives.withoutLease
-        self.leased = drives
+        self.drives = drives.withoutRequest
+        self.authorized = drives
         self.subject = subject
-        self.live = LiveSubject(subject, drives.withoutLease)
+        self.live = LiveSubject(subject, drives.withoutRequest)
         self.loop = loop
     }
 
@@ -70,7 +70,7 @@ package struct DriveJobs: Sendable {
         let above = ItemPath(from: target.start, target.names.dropLast())
         let folder =
             createsParents && !above.names.isEmpty
-            ? try await self.leased.drive(targetDrive, for: self.subject)
+            ? try await self.authorized.drive(targetDrive, for: self.subject)
                 .createFolder(above, createsParents: true)
             : try await self.drives.drive(targetDrive, for: self.subject)
                 .find(above).located
@@ -129,7 +129,7 @@ package struct DriveJobs: Sendable {
     }
 
     private func authorize() async throws {
-        try await self.leased.objects.metadata.authorizeJob(deadline: self.drives.stepDeadline)
+        try await self.authorized.objects.metadata.authorizeJob(deadline: self.drives.stepDeadline)
     }
 
     /// Returns the user's jobs as last recorded, and resumes those whose edge has stopped updating

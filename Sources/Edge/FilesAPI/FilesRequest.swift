@@ -37,7 +37,7 @@ struct FilesRequest: DriveRequest {
         _ signedURL: DriveURLs.Verified?, _ captures: [String], _ budgets: RequestMemory.Budgets
     ) throws {
         self.exchange = exchange
-        self.drives = DriveAccess(drives, lease: exchange.lease)
+        self.drives = DriveAccess(drives, authorization: exchange.authorization)
         self.users = users
         self.signedIn = signedIn
         self.urls = urls
@@ -148,7 +148,7 @@ struct FilesRequest: DriveRequest {
             by: .signedInUser(secret: UserAuthenticator.token(of: self.exchange) ?? ""),
             deadline: self.deadline)
         accounts.user = self.signedIn?.user.name
-        accounts.lease = self.exchange.lease
+        accounts.authorization = self.exchange.authorization
         accounts.origin = self.origin
         return accounts
     }

@@ -8,8 +8,8 @@ import Primitives
 
 /// One request to an API, with its response.
 ///
-/// It adds the headers that all responses share, and enforces the request's lease and rate limit on
-/// both bodies. It is confined to the connection's task.
+/// It adds the headers that all responses share, and enforces the request's authorization and rate
+/// limit on both bodies. It is confined to the connection's task.
 package final class APIExchange {
     package let request: HTTPRequest
     package private(set) var head: RequestHead
@@ -24,7 +24,7 @@ package final class APIExchange {
     /// The event loop that serves the request.
     package let loop: any EventLoop
     /// The request's authorization. Bodies stop in both directions once it is revoked.
-    package let lease: AccessLease
+    package let authorization: LiveAuthorization
 
     let compression: CompressionBudget
     /// The decoder of the request body, or `nil` if it isn't compressed.
@@ -54,9 +54,10 @@ package final class APIExchange {
 
     /// The initial capacity for response headers, enough for a typical object.
     private static let defaultHeaderBytes = 640
-    /// The maximum number of bytes sent between two lease validations, however slow the client is.
+    /// The maximum number of bytes sent between two authorization checks, however slow the client
+    /// is.
     private static let maxWriteBytes = 256 << 10
-    /// How long a response waits for its lease to be confirmed.
+    /// How long a response waits for its authorization to be confirmed.
     private static let confirmationTimeout: Duration = .seconds(5)
     private static let reads: [Method] = [.get, .head, Method("PROPFIND")]
 
@@ -84,7 +85,8 @@ package final class APIExchange {
         self.callTimeout = callTimeout
         self.commonHeaders = commonHeaders
         self.loop = exchange.loop
-        self.lease = AccessLease(on: exchange.loop, hasClientClosed: exchange.hasClientClosed)
+        self.authorization = LiveAuthorization(
+            on: exchange.loop, hasClientClosed: exchange.hasClientClosed)
     }
 
     /// The deadline for a metadata call that starts now.
@@ -137,12 +139,12 @@ package final class APIExchange {
 
     /// Requires that the request's credential stays valid for as long as the request runs.
     ///
-    /// - Parameter check: Authenticates again. `false` or a client error revokes the lease.
+    /// - Parameter check: Authenticates again. `false` or a client error revokes the authorization.
     package func requireCredential(
         hasGracePeriod: Bool = false,
         _ check: @escaping @Sendable (_ deadline: Instant) async throws -> Bool
     ) {
-        self.lease.require(.credential, hasGracePeriod: hasGracePeriod) { deadline in
+        self.authorization.require(.credential, hasGracePeriod: hasGracePeriod) { deadline in
             do { return try await check(deadline) } catch
                 where Refusal(of: error).status.rawValue < 500
             {
@@ -196,13 +198,14 @@ package final class APIExchange {
         return count
     }
 
-    /// Validates the lease after the read, since a client may hold back its body for a long time.
+    /// Validates the authorization after the read, since a client may hold back its body for a long
+    /// time.
     private func received(_ count: Int, since began: Instant) async throws {
         self.bodyWait += self.loop.now - began
         self.receivedBytes += UInt64(count)
         await self.moved(count)
-        self.lease.noteReceived()
-        do { try await self.lease.validate() } catch AccessError.forbidden {
+        self.authorization.noteReceived()
+        do { try await self.authorization.validate() } catch AccessError.forbidden {
             throw BodyError.revoked
         }
     }
@@ -219,17 +222,19 @@ package final class APIExchange {
         return held
     }
 
-    /// Confirms the lease before a response begins. Even an error may reveal what exists. If it
-    /// returns `false`, the response must be withheld, and the router sends `replacement`.
+    /// Confirms the authorization before a response begins. Even an error may reveal what exists.
+    /// If it returns `false`, the response must be withheld, and the router sends `replacement`.
     private func mayRespond(_ status: Status) async -> Bool {
         let revealsNothing =
             status == .unauthorized || status == .forbidden || status.rawValue >= 500
         // A read may also have written, for example to count a download.
-        if revealsNothing || (self.lease.hasWritten && !Self.reads.contains(self.head.method)) {
+        if revealsNothing
+            || (self.authorization.hasWritten && !Self.reads.contains(self.head.method))
+        {
             return true
         }
         do {
-            try await self.lease.confirm(by: self.loop.now + Self.confirmationTimeout)
+            try await self.authorization.confirm(by: self.loop.now + Self.confirmationTimeout)
             return true
         } catch {
             self.replacement = Refusal(of: error)
@@ -379,7 +384,7 @@ package final class APIExchange {
     private func write(_ bytes: consuming ArraySlice<UInt8>) async throws(HTTPExchangeError) {
         var rest = consume bytes
         while !rest.isEmpty {
-            do { try await self.lease.validate() } catch {
+            do { try await self.authorization.validate() } catch {
                 self.exchange.abort()
                 throw .aborted("\(error)")
             }

@@ -47,7 +47,7 @@ package struct Authority: Sendable {
         guard try await self.has(subject, role, in: name, deadline: exchange.deadline) else {
             throw AccessError.forbidden
         }
-        exchange.lease.require(role == .viewer ? .readPermission : .writePermission) {
+        exchange.authorization.require(role == .viewer ? .readPermission : .writePermission) {
             deadline in
             let subject = try await live.current(deadline: deadline)
             return try await self.has(subject, role, in: name, deadline: deadline)

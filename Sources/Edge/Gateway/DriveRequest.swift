@@ -8,7 +8,7 @@ import Primitives
 /// Errors are those of `DriveAccess`.
 package protocol DriveRequest {
     var exchange: APIExchange { get }
-    /// The drives, bound to the request's lease.
+    /// The drives, bound to the request's authorization.
     var drives: DriveAccess { get }
     /// The identity that drives check permissions against.
     var subject: Subject { get throws }

@@ -2,36 +2,36 @@ import Catalog
 import ClusterClient
 import Primitives
 
-/// Sends commands and queries to the metadata groups, under a request's lease.
+/// Sends commands and queries to the metadata groups, under a request's authorization.
 package struct Metadata: Sendable {
     package let cluster: ClusterClient
-    /// The lease to confirm before every command, or `nil` for work outside a request.
-    package internal(set) var lease: AccessLease?
+    /// The authorization to confirm before every command, or `nil` for work outside a request.
+    package internal(set) var authorization: LiveAuthorization?
 
-    /// Submits a command and returns its outcome. The command is dropped if the lease is revoked or
-    /// the client disconnects while it waits.
+    /// Submits a command and returns its outcome. The command is dropped if the authorization is
+    /// revoked or the client disconnects while it waits.
     ///
-    /// - Throws: `.forbidden` if the lease was revoked; `.unavailable` or `.diskFull` if the
-    ///   command was not applied; `.outcomeUnknown` if it may have been.
+    /// - Throws: `.forbidden` if the authorization was revoked; `.unavailable` or `.diskFull` if
+    ///   the command was not applied; `.outcomeUnknown` if it may have been.
     package func submit<C: Command>(_ command: C, deadline: Instant) async throws -> C.Outcome {
         do throws(ClusterError) {
-            guard let lease = self.lease else {
+            guard let authorization = self.authorization else {
                 return try await self.cluster.submit(command, deadline: deadline)
             }
             let outcome = try await self.cluster.submit(command, deadline: deadline) {
                 () async throws(ClusterError) in
-                do { try await lease.confirm(by: deadline) } catch {
+                do { try await authorization.confirm(by: deadline) } catch {
                     throw .unavailable("\(error)")
                 }
-                try lease.requireClient()
+                try authorization.requireClient()
             }
             // Uploads and their parts are invisible until another command completes them.
             if C.self != OpenUpload.self, C.self != PutPart.self, C.self != KeepParts.self {
-                lease.noteWrite()
+                authorization.noteWrite()
             }
             return outcome
         } catch {
-            if case .unavailable = error, self.lease?.isRevoked == true {
+            if case .unavailable = error, self.authorization?.isRevoked == true {
                 throw AccessError.forbidden
             }
             throw AccessError(error)
@@ -41,13 +41,13 @@ package struct Metadata: Sendable {
     /// Does for work that outlives its request what `submit` does for a command. Call it before the
     /// work makes its first change.
     ///
-    /// - Throws: `.forbidden` if the lease was revoked, or `.unavailable` if that is unknown or the
-    ///   client has disconnected.
+    /// - Throws: `.forbidden` if the authorization was revoked, or `.unavailable` if that is
+    ///   unknown or the client has disconnected.
     package func authorizeJob(deadline: Instant) async throws {
-        guard let lease = self.lease else { return }
-        try await lease.confirm(by: deadline)
-        try lease.requireClient()
-        lease.noteWrite()
+        guard let authorization = self.authorization else { return }
+        try await authorization.confirm(by: deadline)
+        try authorization.requireClient()
+        authorization.noteWrite()
     }
 
     /// Runs a query on the group that owns its slot.

@@ -47,12 +47,12 @@ package final class ObjectAccess: ObjectStore {
             settings, environment: environment, buckets: self.buckets, counters: self.counters)
     }
 
-    /// Derives an instance for one request. It commits nothing once the lease is revoked.
-    package init(_ access: ObjectAccess, lease: AccessLease) {
+    /// Derives an instance for one request. It commits nothing once the authorization is revoked.
+    package init(_ access: ObjectAccess, authorization: LiveAuthorization) {
         self.environment = access.environment
-        self.metadata = Metadata(cluster: access.metadata.cluster, lease: lease)
+        self.metadata = Metadata(cluster: access.metadata.cluster, authorization: authorization)
         self.counters = access.counters
-        // The copies share the caches and budgets, but send their commands under the lease.
+        // The copies share the caches and budgets, but send their commands under the authorization.
         var bodies = access.bodies
         bodies.buckets.metadata = self.metadata
         (self.bodies, self.buckets) = (bodies, bodies.buckets)

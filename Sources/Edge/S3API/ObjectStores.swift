@@ -12,7 +12,7 @@ struct ObjectStores {
     private let drives: DriveObjects?
 
     init(_ shared: DriveAccess, for principal: Principal, _ exchange: APIExchange) {
-        let drives = DriveAccess(shared, lease: exchange.lease)
+        let drives = DriveAccess(shared, authorization: exchange.authorization)
         self.plain = drives.objects
         self.drives = principal.subject(at: exchange.auditAddress(exchange.clientAddress))
             .map { DriveObjects(drives, for: $0) }

@@ -78,7 +78,7 @@ extension SignedURLAPI {
             try await self.checkAccess(of: claim, signer, to: object, request, deadline)
             return true
         }
-        exchange.lease.require(.afterWait) { deadline in
+        exchange.authorization.require(.afterWait) { deadline in
             try await self.signers.revalidate(deadline: deadline)
             try await self.scopes.revalidate(bucket, deadline: deadline)
             return true

@@ -35,7 +35,7 @@ extension SignedURLAPI {
     private func revoke(
         _ revoked: RevokedURL, in bucket: BucketName, _ exchange: APIExchange
     ) async throws {
-        let access = ObjectAccess(self.access, lease: exchange.lease)
+        let access = ObjectAccess(self.access, authorization: exchange.authorization)
         let outcome = try await BucketHandle(bucket, of: access, deadline: exchange.deadline)
             .revoke(revoked)
         self.scopes.forget(bucket)
@@ -57,7 +57,7 @@ extension SignedURLAPI {
             throw Refusal(.invalidArgument, "revoke=all applies to a bucket, not to a key")
         }
         let bucket = try await self.ownBucket(of: .prefix(path), requester, exchange)
-        let access = ObjectAccess(self.access, lease: exchange.lease)
+        let access = ObjectAccess(self.access, authorization: exchange.authorization)
         try await BucketHandle(bucket, of: access, deadline: exchange.deadline).revokeAllURLs()
         self.scopes.forget(bucket)
         exchange.dropLeases(in: bucket)

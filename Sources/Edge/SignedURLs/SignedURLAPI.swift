@@ -95,7 +95,7 @@ package final class SignedURLAPI: EdgeAPI {
             }
             return try await self.revocation(of: signedURL, into: bucket, deadline: deadline) == nil
         }
-        exchange.lease.require(.afterWait) { deadline in
+        exchange.authorization.require(.afterWait) { deadline in
             try await self.urls.revalidateKeys(deadline: deadline)
             try await self.scopes.revalidate(bucket, deadline: deadline)
             return true
@@ -204,7 +204,7 @@ package final class SignedURLAPI: EdgeAPI {
         }
         let body = ExchangeBody(exchange, limitBytes: limitBytes)
         let options = try PutOptions(head)
-        let stored = try await ObjectAccess(self.access, lease: exchange.lease).put(
+        let stored = try await ObjectAccess(self.access, authorization: exchange.authorization).put(
             key, in: bucket, body, options, on: exchange.loop, deadline: exchange.deadline)
         var headers = exchange.makeHeaders()
         headers.add(etag: stored.etag)
@@ -216,7 +216,7 @@ package final class SignedURLAPI: EdgeAPI {
         _ key: ObjectKey, in bucket: BucketName, _ exchange: APIExchange
     ) async throws {
         let precondition = try ObjectPrecondition(exchange.head.headers)
-        try await ObjectAccess(self.access, lease: exchange.lease).delete(
+        try await ObjectAccess(self.access, authorization: exchange.authorization).delete(
             key, in: bucket, precondition: precondition, deadline: exchange.deadline)
         await exchange.respond(.noContent, exchange.makeHeaders())
     }

@@ -27,7 +27,7 @@ package struct DAVRequest: DriveRequest {
         _ signedIn: SignedInUser
     ) {
         self.exchange = exchange
-        self.drives = DriveAccess(drives, lease: exchange.lease)
+        self.drives = DriveAccess(drives, authorization: exchange.authorization)
         self.mounts = mounts
         self.signedIn = signedIn
         var subject = signedIn.subject(at: exchange.clientAddress)

@@ -62,7 +62,7 @@ package struct WebUI: EdgeAPI {
     package func respond(to exchange: APIExchange) async throws {
         let path = exchange.head.path
         if path.starts(with: Self.linkPrefix) {
-            let drives = DriveAccess(self.drives, lease: exchange.lease)
+            let drives = DriveAccess(self.drives, authorization: exchange.authorization)
             try await Self(drives: drives, otherEdges: self.otherEdges).respond(toLink: exchange)
         } else if path.starts(with: Self.appPrefix) {
             try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)

@@ -208,7 +208,7 @@ package struct NodeSettingGroup: Sendable {
                 "orphan-interval", Self.upToAWeek, \.maintenance.scanPeriod,
                 "How often a store scans for chunks that were never committed."),
             .duration(
-                "audit-interval", Self.upToAWeek, \.sweep.auditPeriod,
-                "How often the reference counts of chunks are audited."),
+                "recount-interval", Self.upToAWeek, \.sweep.recountPeriod,
+                "How often the references to chunks are recounted."),
         ])
 }

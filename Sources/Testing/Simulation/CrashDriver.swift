@@ -58,7 +58,7 @@ final class CrashDriver: Sendable {
                 return self.recordViolation("nodes did not rejoin: \(missing)")
             }
             try await self.readBack()
-            try await self.auditStores()
+            try await self.checkStores()
             for leftover in await self.cluster.leftoverStateDirectories(within: Self.timeout) {
                 self.recordViolation("\(leftover) was not removed")
             }
@@ -119,7 +119,7 @@ final class CrashDriver: Sendable {
             self.note(target, content, wasApplied)
         case .upload(let text, let partBytes):
             try await self.upload(action, Self.key(text), partBytes)
-        case .awaitReclaim: try await self.auditStores()
+        case .awaitReclaim: try await self.checkStores()
         case .leave: self.cluster.machines.last?.crash()
         case .rejoin: try await self.rejoin()
         }
@@ -294,9 +294,9 @@ final class CrashDriver: Sendable {
     }
 
     /// Waits until the stores hold exactly the referenced chunks, and reports any difference.
-    private func auditStores() async throws {
-        let audit = StoreAudit(cluster: self.cluster)
-        let findings = try await audit.settle(self.cluster.machines, within: Self.timeout)
+    private func checkStores() async throws {
+        let checker = StoreChecker(cluster: self.cluster)
+        let findings = try await checker.settle(self.cluster.machines, within: Self.timeout)
         for finding in findings.violations + findings.leftover { self.recordViolation(finding) }
     }
 

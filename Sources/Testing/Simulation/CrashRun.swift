@@ -84,7 +84,7 @@ package final class CrashRun {
             settings.log.flushBytes = 8 << 10
             settings.log.entriesKeptForSlow = 8
             settings.log.snapshots.pieceBytes = 8 << 10
-            settings.log.snapshots.lease = .seconds(2)
+            settings.log.snapshots.lifetime = .seconds(2)
             settings.log.snapshots.pause = .milliseconds(200)
         }
         self.cluster = try SimulatedCluster(self.simulator, settings)

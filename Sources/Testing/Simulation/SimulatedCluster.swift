@@ -2,7 +2,7 @@
 // Start with `SimulatedCluster` and `SimulatedClient`, on which tests build their own scenarios.
 // `SimulationRun` runs a random workload under random faults for one seed, and `CrashRun` runs a
 // short `CrashScenario` with a crash at a chosen step. The checkers are `LinearizabilityChecker`,
-// `ReplicaChecker` and `StoreAudit`.
+// `ReplicaChecker` and `StoreChecker`.
 
 import Catalog
 import ClusterClient
@@ -377,7 +377,7 @@ package struct SimulatedClusterSettings: Sendable {
         self.sweep.grace = .seconds(4)
         self.sweep.graceWhenFull = .seconds(2)
         self.sweep.period = .milliseconds(500)
-        self.sweep.auditPeriod = .seconds(10)
+        self.sweep.recountPeriod = .seconds(10)
         self.sweep.expiryPeriod = .seconds(5)
         self.disk.ballastBytes = 128 << 10
         self.disk.lowSpaceBytes = 512 << 10

@@ -282,7 +282,7 @@ extension SimulationDriver {
             self.isHealthy($0)
                 && ![self.plan.rottingDisk, self.plan.corruptingDisk].contains($0.index)
         }
-        let findings = try await StoreAudit(cluster: self.cluster).settle(stores, within: timeout)
+        let findings = try await StoreChecker(cluster: self.cluster).settle(stores, within: timeout)
         for finding in findings.violations { self.record(finding) }
         // Data stamped by a clock that was ahead stays within its grace period until that time.
         guard !self.plan.faults.events.contains(where: \.fault.setsClock) else { return }

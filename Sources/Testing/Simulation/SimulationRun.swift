@@ -141,7 +141,7 @@ package final class SimulationRun {
         while outcome.ending == .timeLimit, outcome.time < Instant(nanoseconds: 0) + self.timeLimit
         {
             self.violations += try self.replicas.observe(self.cluster)
-            self.violations += try StoreAudit(cluster: self.cluster).miscounts()
+            self.violations += try StoreChecker(cluster: self.cluster).miscounts()
             outcome = self.simulator.run(for: Self.observationPeriod)
         }
         if outcome.ending != .finished {

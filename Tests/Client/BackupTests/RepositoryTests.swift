@@ -72,7 +72,7 @@ import Testing
                     (try? await run.prune(keeping: 1)) != nil
                 }
             }
-            await #expect(throws: BackupError.leaseLost) {
+            await #expect(throws: BackupError.holdLost) {
                 try await world.stalling(at: "/packs/", { try await world.create() }) {
                     #expect(await prune() == false)
                     world.testbed.cluster.clientMachine.pause()

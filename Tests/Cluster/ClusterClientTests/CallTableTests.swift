@@ -75,7 +75,7 @@ import Wire
         }
         #expect(Self.commands(of: nodes) == names { $0 != .leader && $0 != .operator })
         let operators = names { $0 == .edge || $0 == .operator }
-            .union(["ClearImport", "ImportRows", "AdoptSlots", "SetBackupLease", "RecordBackup"])
+            .union(["ClearImport", "ImportRows", "AdoptSlots", "SetBackupHold", "RecordBackup"])
             .union(["SetNodeAddress", "SetNodeVersion"])
         #expect(Self.commands(of: Self.operator) == operators)
         #expect(Self.queries(of: nodes).count == QueryTable.queries.count)

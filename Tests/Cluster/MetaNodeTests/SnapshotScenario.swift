@@ -65,7 +65,7 @@ struct SnapshotScenario {
             log.bytesKeptForSlow = 64 << 10
             log.snapshots.pieceBytes = 4 << 10
             log.snapshots.bytesPerSecond = bytesPerSecond
-            log.snapshots.lease = .seconds(5)
+            log.snapshots.lifetime = .seconds(5)
             log.snapshots.pause = .milliseconds(200)
         }
     }

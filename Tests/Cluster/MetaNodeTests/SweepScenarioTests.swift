@@ -254,9 +254,9 @@ struct SweepScenarioTests {
     }
 
     @Test(arguments: [3, -1] as [Int64])
-    func `an audit corrects a wrong count in time to save the chunk`(delta: Int64) throws {
+    func `a recount corrects a wrong count in time to save the chunk`(delta: Int64) throws {
         var settings = Self.settings
-        settings.auditPeriod = .seconds(1)
+        settings.recountPeriod = .seconds(1)
         let world = try MetaWorld(sweep: settings)
         try world.run {
             let machine = world.machines[0]
@@ -270,7 +270,7 @@ struct SweepScenarioTests {
                 try await Self.lifecycle(of: key, in: world, through: machine) == .referenced(1))
             var corrected: UInt64 = 0
             for machine in world.machines {
-                corrected += world.process(machine)?.meta.dutyReports.audit.corrected.value ?? 0
+                corrected += world.process(machine)?.meta.dutyReports.recount.corrected.value ?? 0
             }
             #expect(corrected == 1)
         }

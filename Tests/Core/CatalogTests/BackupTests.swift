@@ -7,25 +7,25 @@ import Testing
         let status = BackupStatus(
             time: Timestamp(milliseconds: 5), interval: .seconds(60),
             masterKeys: [MasterKeyTests.masterKey(7)])
-        return [AnyCommand(SetBackupLease(.renew, holder: 7)), AnyCommand(RecordBackup(status))]
+        return [AnyCommand(SetBackupHold(.renew, holder: 7)), AnyCommand(RecordBackup(status))]
     }
 
-    @Test func `a lease can be renewed, even late, until another holder acquires it`() throws {
+    @Test func `a hold can be renewed, even late, until another holder acquires it`() throws {
         let group = try CatalogGroup.withBucket()
-        func succeeds(_ action: SetBackupLease.Action, _ holder: UInt64) throws -> Bool {
-            try group.apply(operation: AnyCommand(SetBackupLease(action, holder: holder)))
-                == CommandResult(SetBackupLease.Outcome.backupLeaseSet)
+        func succeeds(_ action: SetBackupHold.Action, _ holder: UInt64) throws -> Bool {
+            try group.apply(operation: AnyCommand(SetBackupHold(action, holder: holder)))
+                == CommandResult(SetBackupHold.Outcome.backupHoldSet)
         }
         #expect(try !succeeds(.renew, 1))
         #expect(try succeeds(.acquire, 1))
         #expect(try !succeeds(.release, 2))
         #expect(try !succeeds(.acquire, 2))
 
-        group.pass(BackupLease.lifetime)
+        group.pass(BackupHold.lifetime)
         #expect(try succeeds(.renew, 1))
         #expect(try !succeeds(.acquire, 2))
 
-        group.pass(BackupLease.lifetime)
+        group.pass(BackupHold.lifetime)
         #expect(try succeeds(.acquire, 2))
         #expect(try succeeds(.release, 2))
         #expect(try !succeeds(.renew, 1))

@@ -157,7 +157,7 @@ extension CatalogGroup {
     }
 
     /// Runs a complete reference scan.
-    func audit<Count: ReferenceCounting>(_ count: Count) throws -> Count {
+    func recount<Count: ReferenceCounting>(_ count: Count) throws -> Count {
         var walk = ReferenceScan()
         var count = count
         while !walk.isFinished { try walk.step(over: self.view, limit: 7, into: &count) }

@@ -103,7 +103,7 @@ import Wire
             try self.compareUploads(of: bucket, group, with: model)
             try self.compareChunks(of: bucket, group, with: model)
         }
-        #expect(try group.audit(ReferenceSums()).differing == [])
+        #expect(try group.recount(ReferenceSums()).differing == [])
     }
 
     private func compareObjects(

@@ -23,25 +23,25 @@ import Testing
     @Test func `a repeated correction is applied once`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1)]))
-        let audited = group.index
+        let recounted = group.index
         #expect(
-            try self.correct(group, by: 2, asOf: audited)
+            try self.correct(group, by: 2, asOf: recounted)
                 == CommandResult(ChunkOutcome.chunks([.done])))
         #expect(
-            try self.correct(group, by: 2, asOf: audited)
+            try self.correct(group, by: 2, asOf: recounted)
                 == CommandResult(ChunkOutcome.chunks([.outdated])))
         #expect(try self.lifecycle(group) == .referenced(3))
-        // A later audit has seen the first correction.
+        // A later recount has seen the first correction.
         #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.done])))
         #expect(try self.lifecycle(group) == .referenced(2))
     }
 
-    @Test func `a correction commutes with changes made since the audit`() throws {
+    @Test func `a correction commutes with changes made since the recount`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1)]))
-        let audited = group.index
+        let recounted = group.index
         try group.send(put("b", chunks: [chunk(1)]))
-        try self.correct(group, by: 1, asOf: audited)
+        try self.correct(group, by: 1, asOf: recounted)
         #expect(try self.lifecycle(group) == .referenced(3))
     }
 
@@ -86,7 +86,7 @@ import Testing
         try group.store.write(loss, .unlogged)
         #expect(try group.send(delete("a")) == .objectDeleted(existed: true))
         #expect(try group.view.head(key("a"), in: photos) == nil)
-        // The remaining error is left for the audit to find.
+        // The remaining error is left for the recount to find.
         #expect(try self.lifecycle(group) == .referenced(1))
         #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.done])))
     }

@@ -129,9 +129,9 @@ import Testing
     }
 
     private func check(_ group: CatalogGroup, _ deleted: Set<ChunkKey>) throws {
-        let census = try group.audit(Census())
+        let census = try group.recount(Census())
         #expect(census.named.isDisjoint(with: deleted))
-        #expect(try group.audit(ReferenceSums()).differing == [])
+        #expect(try group.recount(ReferenceSums()).differing == [])
         var told: [NodeID: Set<ChunkKey>] = [:]
         for (key, row) in census.rows {
             #expect(census.named.contains(key) == (row.references > 0), "\(key)")

@@ -51,18 +51,18 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a backup suspends deletion until its lease ends`(isReleased: Bool) throws {
+    func `a backup suspends deletion until its hold ends`(isReleased: Bool) throws {
         let group = try Self.group(.marked)
         let marked = try self.lifecycle(group)
         group.pass(Self.grace)
-        try group.apply(operation: SetBackupLease(.acquire, holder: 1))
+        try group.apply(operation: SetBackupHold(.acquire, holder: 1))
         #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.tooEarly]))
         #expect(try self.lifecycle(group) == marked)
 
         if isReleased {
-            try group.apply(operation: SetBackupLease(.release, holder: 1))
+            try group.apply(operation: SetBackupHold(.release, holder: 1))
         } else {
-            group.pass(BackupLease.lifetime)
+            group.pass(BackupHold.lifetime)
         }
         #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.done]))
     }

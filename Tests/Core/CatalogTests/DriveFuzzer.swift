@@ -14,7 +14,7 @@ import Wire
 struct DriveFuzzer {
     let world: DriveWorld
     private var random: SeededGenerator
-    private var state: DriveAudit
+    private var state: DriveChecker
     private var uploads: [FileUpload] = []
     /// The items on which `bob` has ever been given a role.
     private var shared: Set<ItemNumber> = []
@@ -26,7 +26,7 @@ struct DriveFuzzer {
     init(_ world: DriveWorld, seed: UInt64) throws {
         self.world = world
         self.random = SeededGenerator(seed: seed)
-        self.state = try DriveAudit(world.drive, in: world.group)
+        self.state = try DriveChecker(world.drive, in: world.group)
     }
 
     mutating func step() throws {
@@ -36,7 +36,7 @@ struct DriveFuzzer {
             self.world.group.pass(.seconds(86_400 * self.number(1..<20)))
             try self.world.group.open(client)
             try self.world.expireRows()
-            self.state = try DriveAudit(self.world.drive, in: self.world.group)
+            self.state = try DriveChecker(self.world.drive, in: self.world.group)
         case 2..<12: try self.upload(by: self.flag() ? subject : self.uploader())
         case 12..<24: try self.completeUpload(by: self.flag() ? subject : Subject(ada))
         default:
@@ -63,7 +63,7 @@ struct DriveFuzzer {
             }
         }
         let before = self.state
-        self.state = try DriveAudit(self.world.drive, in: group)
+        self.state = try DriveChecker(self.world.drive, in: group)
         try self.state.checkSums()
         if let scope = subject.scope?.item {
             try self.checkChanges(since: before, areWithin: [scope.number], by: commands)
@@ -78,9 +78,9 @@ struct DriveFuzzer {
     }
 
     private func checkChanges(
-        since before: DriveAudit, areWithin tops: Set<ItemNumber>, by commands: [any Command]
+        since before: DriveChecker, areWithin tops: Set<ItemNumber>, by commands: [any Command]
     ) throws {
-        func isOpen(_ number: ItemNumber, in state: DriveAudit) -> Bool {
+        func isOpen(_ number: ItemNumber, in state: DriveChecker) -> Bool {
             state.ancestry(of: number).contains { tops.contains($0.number) }
         }
         for item in self.state.items.values {
@@ -271,7 +271,7 @@ struct DriveFuzzer {
             guard let chosen = try self.chosenName(by: put, in: top) else { break }
             try self.world.change(self.world.move(spare, to: ItemPath(from: top, [chosen])))
         }
-        self.state = try DriveAudit(self.world.drive, in: self.world.group)
+        self.state = try DriveChecker(self.world.drive, in: self.world.group)
         try self.send([put], by: uploader)
     }
 

@@ -20,7 +20,7 @@ import Wire
         var fuzzer = try DriveFuzzer(world, seed: seed)
         for _ in 0..<80 { try fuzzer.step() }
         try fuzzer.occupyChosenNames()
-        try DriveAudit.checkRows(of: world.group)
+        try DriveChecker.checkRows(of: world.group)
     }
 
     /// Mutates a sample of every command, and commands that refer to what the drive really holds.
@@ -42,8 +42,8 @@ import Wire
             let applied = try group.apply([group.command(command)])
             try #require(applied.results != [.refused(.overBudget)], "\(command)")
         }
-        for group in [world.group, system] { try DriveAudit.checkRows(of: group) }
-        try DriveAudit(world.drive, in: world.group).checkSums()
+        for group in [world.group, system] { try DriveChecker.checkRows(of: group) }
+        try DriveChecker(world.drive, in: world.group).checkSums()
     }
 
     /// Returns a group with the bucket, upload and slots that the samples refer to.

@@ -150,14 +150,14 @@ extension DriveWorld {
     }
 
     @Test(arguments: [(0, 400), (400, -400)])
-    func `the backup lease lasts a minute, however the clock jumps`(before: Int, after: Int) throws
+    func `the backup hold lasts a minute, however the clock jumps`(before: Int, after: Int) throws
     {
         try self.world.jump(days: before)
-        _ = try self.group.propose(SetBackupLease(.acquire, holder: 1))
+        _ = try self.group.propose(SetBackupHold(.acquire, holder: 1))
         try self.world.jump(days: after)
-        #expect(try self.group.propose(SetBackupLease(.acquire, holder: 2)) == .backupLeaseTaken)
-        self.group.pass(BackupLease.lifetime)
-        #expect(try self.group.propose(SetBackupLease(.acquire, holder: 2)) == .backupLeaseSet)
+        #expect(try self.group.propose(SetBackupHold(.acquire, holder: 2)) == .backupHoldTaken)
+        self.group.pass(BackupHold.lifetime)
+        #expect(try self.group.propose(SetBackupHold(.acquire, holder: 2)) == .backupHoldSet)
     }
 
     private func signIn(_ number: UInt8) throws -> CreateUserSession.Outcome {

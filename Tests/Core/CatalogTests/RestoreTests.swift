@@ -178,7 +178,7 @@ import Wire
         #expect(try new.view.chunk(chunk(2).name, in: photos.slot) == nil)
         let head = unwrap(try new.view.head(key("kept"), in: photos))
         #expect(try new.chunks(of: head.manifest, in: photos) == [chunk(1)])
-        #expect(try new.audit(ReferenceSums()).differing == [])
+        #expect(try new.recount(ReferenceSums()).differing == [])
     }
 
     @Test(arguments: [false, true], [false, true])

@@ -27,10 +27,10 @@ import Wire
         let repairs = try groups.target.view.repairLedger()
         #expect(repairs.count == (try groups.source.view.repairLedger().count))
         #expect(repairs.count.chunksUnplaced > 0 && repairs.scanNeededFrom != nil)
-        let sums = try groups.target.audit(ReferenceSums())
+        let sums = try groups.target.recount(ReferenceSums())
         #expect(sums.differing == [] && sums.chunks > 0)
-        // The audit ignores rows in slots that the group no longer owns.
-        #expect(try groups.source.audit(ReferenceSums()).chunks == 0)
+        // The recount ignores rows in slots that the group no longer owns.
+        #expect(try groups.source.recount(ReferenceSums()).chunks == 0)
         // A `DropRows` from an earlier move drops nothing.
         let late = DropRows(slots: SlotMoveGroups.slots, epoch: groups.attempt)
         #expect(
@@ -49,7 +49,7 @@ import Wire
         _ = try groups.copy(SlotMoveGroups.slots, limitBytes: 2_000, work: 2)
         try groups.drop(SlotMoveGroups.slots)
         _ = try groups.work(100, at: groups.target, watching: SlotMoveGroups.slots)
-        #expect(try groups.target.audit(ReferenceSums()).differing == [])
+        #expect(try groups.target.recount(ReferenceSums()).differing == [])
     }
 
     /// A kind of row that slot moves miss would stay in the old group and be lost.

@@ -88,7 +88,7 @@ import Wire
     }
 
     private func chargedBlocks(_ world: DriveWorld) throws -> UInt64 {
-        try DriveAudit(world.drive, in: world.group).checkSums()
+        try DriveChecker(world.drive, in: world.group).checkSums()
         return unwrap(try world.group.drive(world.drive)).versionBytes / Self.blockBytes
     }
 
@@ -129,7 +129,7 @@ import Wire
         try world.change(PurgeItem(base.number, in: world.drive, by: ada))
         let row = try world.group.view.chunk(Self.chunk(ofBlock: 1).name, in: world.drive.slot)
         #expect(row?.references == 1)
-        #expect(try world.group.audit(ReferenceSums()).differing == [])
+        #expect(try world.group.recount(ReferenceSums()).differing == [])
     }
 
     @Test func `known content finishes an upload only for a user who can read it now`() throws {

@@ -216,10 +216,12 @@ import Testing
                     shared, loop, deadline -> [AccessError?] in
                     func outcome(_ work: (ObjectAccess) async throws -> Void) async -> AccessError?
                     {
-                        let lease = AccessLease(on: loop)
-                        lease.require(.credential) { _ in false }
-                        try? await loop.sleep(for: AccessLease.period)
-                        do { try await work(ObjectAccess(shared, lease: lease)) } catch {
+                        let authorization = LiveAuthorization(on: loop)
+                        authorization.require(.credential) { _ in false }
+                        try? await loop.sleep(for: LiveAuthorization.period)
+                        do {
+                            try await work(ObjectAccess(shared, authorization: authorization))
+                        } catch {
                             return error as? AccessError
                         }
                         return nil

@@ -109,7 +109,7 @@ import Testing
             """
             --deletion-grace 2h --full-disk-grace 1m --orphan-grace 3h --upload-lifetime 1h
             --abandoned-upload-grace 2d --sweep-interval 7s --deletion-interval 8s
-            --orphan-interval 9m --audit-interval 10m
+            --orphan-interval 9m --recount-interval 10m
             """)
         #expect(options.sweep.grace == .seconds(7_200))
         #expect(options.sweep.graceWhenFull == .seconds(60))
@@ -119,7 +119,7 @@ import Testing
         #expect(options.sweep.period == .seconds(7))
         #expect(options.maintenance.pullPeriod == .seconds(8))
         #expect(options.maintenance.scanPeriod == .seconds(540))
-        #expect(options.sweep.auditPeriod == .seconds(600))
+        #expect(options.sweep.recountPeriod == .seconds(600))
     }
 
     @Test(arguments: [
@@ -127,7 +127,7 @@ import Testing
         "--domains 192.0.2.1", "--memory 255M", "--memory 0", "--link-staleness 1s",
         "--link-staleness 2m", "--raft-retention-entries 999", "--raft-retention-mib 0",
         "--snapshot-rate-mib -1", "--snapshot-rate-mib fast", "--invalidation-log-entries 1023",
-        "--deletion-grace 366d", "--audit-interval 8d", "--cache-size 10", "--cache-size -1G",
+        "--deletion-grace 366d", "--recount-interval 8d", "--cache-size 10", "--cache-size -1G",
         "--public-url files.example.com", "--public-url https://example.com/files",
         "--public-url https://ada@example.com", "--public-url https://example.com:0",
         "--public-url ftp://example.com", "--public-url https://", "--trusted-proxies 10.0.0.1/8",

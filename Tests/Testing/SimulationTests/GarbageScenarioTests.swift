@@ -33,11 +33,11 @@ struct GarbageScenarioTests {
             try await testbed.expect([kept: bytes(600_000, 0), changed: bytes(300_000, 9)])
             #expect(testbed.total { $0.meta?.dutyReports.sweep.marked.value ?? 0 } >= 6)
             #expect(testbed.total { $0.maintenance?.counters.deleted.value ?? 0 } >= 18)
-            try await testbed.wait("an audit") {
-                $0.total { $0.meta?.dutyReports.audit.audits.value ?? 0 } > 2
+            try await testbed.wait("a recount") {
+                $0.total { $0.meta?.dutyReports.recount.recounts.value ?? 0 } > 2
             }
-            #expect(testbed.total { $0.meta?.dutyReports.audit.corrected.value ?? 0 } == 0)
-            #expect(testbed.total { $0.meta?.dutyReports.audit.lost.value ?? 0 } == 0)
+            #expect(testbed.total { $0.meta?.dutyReports.recount.corrected.value ?? 0 } == 0)
+            #expect(testbed.total { $0.meta?.dutyReports.recount.lost.value ?? 0 } == 0)
         }
     }
 
@@ -142,7 +142,7 @@ struct GarbageScenarioTests {
             try await testbed.wait("all are back") { $0.cluster.running.count == 5 }
             try await testbed.expectOnlyLiveChunks(of: keys)
             try await testbed.expect(model)
-            #expect(testbed.total { $0.meta?.dutyReports.audit.lost.value ?? 0 } == 0)
+            #expect(testbed.total { $0.meta?.dutyReports.recount.lost.value ?? 0 } == 0)
         }
     }
 }

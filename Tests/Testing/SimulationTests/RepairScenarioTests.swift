@@ -290,8 +290,8 @@ extension Testbed {
                 testbed.cluster.node(on: machine)?.cluster.layout.map(isWanted) ?? false
             }
         }
-        let audit = StoreAudit(cluster: self.cluster)
-        let findings = try await audit.settle(self.cluster.running, within: .seconds(240))
+        let checker = StoreChecker(cluster: self.cluster)
+        let findings = try await checker.settle(self.cluster.running, within: .seconds(240))
         #expect(findings.violations == [] && findings.leftover == [])
     }
 }

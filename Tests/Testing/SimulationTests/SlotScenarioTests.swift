@@ -51,7 +51,7 @@ struct SlotScenarioTests {
                 #expect(didFinish, "the move did not finish")
             }
             try await clients.finish()
-            #expect(testbed.total { $0.meta?.dutyReports.audit.lost.value ?? 0 } == 0)
+            #expect(testbed.total { $0.meta?.dutyReports.recount.lost.value ?? 0 } == 0)
             try await clients.expectAll()
         }
     }

@@ -20,7 +20,7 @@ extension Testbed {
         var settings = SimulatedClusterSettings()
         settings.sweep.grace = .seconds(4)
         settings.sweep.period = .milliseconds(500)
-        settings.sweep.auditPeriod = .seconds(3)
+        settings.sweep.recountPeriod = .seconds(3)
         settings.sweep.uploadTimeout = .seconds(20)
         settings.maintenance.pullPeriod = .milliseconds(500)
         settings.maintenance.orphanGrace = orphanGrace

@@ -41,8 +41,8 @@ package struct BackupRun: Sendable {
     /// - Throws: `BackupError` if the backup is incomplete, or the cluster hasn't recorded it.
     @discardableResult
     package func create() async throws(BackupError) -> Created {
-        try await HeldLease.holding(in: self.cluster, self.environment) {
-            lease async throws(BackupError) in try await self.create(under: lease, interval: nil)
+        try await ActiveHold.holding(in: self.cluster, self.environment) {
+            hold async throws(BackupError) in try await self.create(under: hold, interval: nil)
         }
     }
 
@@ -52,25 +52,25 @@ package struct BackupRun: Sendable {
     ///   backup can't be read.
     @discardableResult
     package func prune(keeping count: Int) async throws(BackupError) -> RepositoryPrune.Summary {
-        try await HeldLease.holding(in: self.cluster, self.environment) {
-            lease async throws(BackupError) in try await self.prune(keeping: count, under: lease)
+        try await ActiveHold.holding(in: self.cluster, self.environment) {
+            hold async throws(BackupError) in try await self.prune(keeping: count, under: hold)
         }
     }
 
     func prune(
-        keeping count: Int, under lease: HeldLease
+        keeping count: Int, under hold: ActiveHold
     ) async throws(BackupError) -> RepositoryPrune.Summary {
         let repository = try await Repository.open(
             self.storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
         var prune = RepositoryPrune(
-            repository, under: lease, Progress(self.environment, to: self.report))
+            repository, under: hold, Progress(self.environment, to: self.report))
         return try await prune.run(keeping: count)
     }
 
-    func create(under lease: HeldLease, interval: Duration?) async throws(BackupError) -> Created {
+    func create(under hold: ActiveHold, interval: Duration?) async throws(BackupError) -> Created {
         var progress = Progress(self.environment, to: self.report)
         let time = self.cluster.clock.time
-        var views = try await self.openViews(under: lease)
+        var views = try await self.openViews(under: hold)
         let repository = try await Repository.openOrCreate(
             self.storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
         var packs = PackWriter(repository)
@@ -81,7 +81,7 @@ package struct BackupRun: Sendable {
                 break
             } catch {
                 guard case .cluster = error, attempt < Self.rowAttempts else { throw error }
-                views = try await self.openViews(under: lease)
+                views = try await self.openViews(under: hold)
             }
         }
         var chunks = ChunkCopy(from: self.cluster, to: repository)
@@ -93,13 +93,13 @@ package struct BackupRun: Sendable {
             masterKeys: self.masterKeys, groups: rows.groups,
             sizeBytes: rows.sizeBytes)
         // A prune by another holder may have deleted blobs that this backup relies on.
-        try await lease.confirm()
+        try await hold.confirm()
         try await repository.add(backup)
         let status = BackupStatus(
             time: backup.time, interval: interval, masterKeys: self.masterKeys.ids)
         _ = try await BackupError.mapping { () async throws(ClusterError) in
             try await self.cluster.submitWithoutSession(
-                RecordBackup(status), deadline: self.environment.now + HeldLease.callTimeout)
+                RecordBackup(status), deadline: self.environment.now + ActiveHold.callTimeout)
         }
         for id in views[0].masterKeys.retired where self.masterKeys[id] == nil {
             try await repository.remove("\(RepositoryFormat.keys)/\(id)")
@@ -108,13 +108,13 @@ package struct BackupRun: Sendable {
     }
 
     /// Returns a view of every group, in order, which together own each slot exactly once.
-    private func openViews(under lease: HeldLease) async throws(BackupError) -> [GroupView] {
-        try await lease.suspendDeletion()
+    private func openViews(under hold: ActiveHold) async throws(BackupError) -> [GroupView] {
+        try await hold.suspendDeletion()
         let open = { @Sendable (group: GroupID) async throws(BackupError) -> GroupView in
             try await BackupError.mapping { () async throws(ClusterError) in
                 try await GroupView.open(
-                    group, holder: lease.holder, in: self.cluster,
-                    deadline: self.environment.now + HeldLease.callTimeout)
+                    group, holder: hold.holder, in: self.cluster,
+                    deadline: self.environment.now + ActiveHold.callTimeout)
             }
         }
         for _ in 0..<Self.viewAttempts {

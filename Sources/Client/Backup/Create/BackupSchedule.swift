@@ -58,18 +58,18 @@ package struct BackupSchedule: Sendable {
 
     private func performIfDue(_ run: BackupRun, _ logger: Logger) async throws(BackupError) {
         guard try await self.isDue(run) else { return }
-        try await HeldLease.holding(in: run.cluster, run.environment) {
-            lease async throws(BackupError) in
+        try await ActiveHold.holding(in: run.cluster, run.environment) {
+            hold async throws(BackupError) in
             // Another node may have finished one just now.
             guard try await self.isDue(run) else { return }
-            let created = try await run.create(under: lease, interval: self.interval)
+            let created = try await run.create(under: hold, interval: self.interval)
             logger.info(
                 "backup created",
                 [
                     "name": created.backup.name, "bytes": created.backup.sizeBytes,
                     "written": created.writtenBytes,
                 ])
-            let pruned = try await run.prune(keeping: self.keep, under: lease)
+            let pruned = try await run.prune(keeping: self.keep, under: hold)
             guard pruned != RepositoryPrune.Summary() else { return }
             logger.info(
                 "backups pruned",

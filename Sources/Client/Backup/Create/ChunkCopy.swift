@@ -122,7 +122,7 @@ struct ChunkCopy {
 
     /// Returns the chunk's current holders and its homes, in the order in which to ask them.
     private func sources(of key: ChunkKey) async throws(BackupError) -> [NodeID] {
-        let deadline = self.repository.environment.now + HeldLease.callTimeout
+        let deadline = self.repository.environment.now + ActiveHold.callTimeout
         let state = try await BackupError.mapping { () async throws(ClusterError) in
             try await self.cluster.state(of: key, deadline: deadline)
         }

@@ -61,7 +61,7 @@ package struct Repository: Sendable {
     }
 
     /// Opens or creates a cluster's repository, and lets all the master keys open it. The caller
-    /// holds the lease.
+    /// has the hold.
     static func openOrCreate(
         _ storage: any RepositoryStorage, of cluster: ClusterID, masterKeys: MasterKeyRing,
         environment: any Environment

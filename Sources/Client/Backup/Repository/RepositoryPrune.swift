@@ -5,7 +5,7 @@ import Primitives
 /// Deletes old backups, and the blobs that no remaining backup needs.
 ///
 /// It may stop at any point. Backups are deleted before their packs, and a pack only after its
-/// needed blobs are durable in another. The lease keeps new backups out.
+/// needed blobs are durable in another. The hold keeps new backups out.
 package struct RepositoryPrune {
     package struct Summary: Equatable, Sendable {
         package var deletedBackups: [String] = []
@@ -16,12 +16,12 @@ package struct RepositoryPrune {
     private static let garbageDivisor = 4
 
     private let repository: Repository
-    private let lease: HeldLease
+    private let hold: ActiveHold
     private var progress: Progress
     private var summary = Summary()
 
-    init(_ repository: Repository, under lease: HeldLease, _ progress: Progress) {
-        (self.repository, self.lease, self.progress) = (repository, lease, progress)
+    init(_ repository: Repository, under hold: ActiveHold, _ progress: Progress) {
+        (self.repository, self.hold, self.progress) = (repository, hold, progress)
     }
 
     mutating func run(keeping count: Int) async throws(BackupError) -> Summary {
@@ -121,7 +121,7 @@ package struct RepositoryPrune {
 
     private func remove(_ path: String) async throws(BackupError) {
         // A backup by another holder may rely on the file.
-        try await self.lease.confirm()
+        try await self.hold.confirm()
         try await self.repository.remove(path)
     }
 }

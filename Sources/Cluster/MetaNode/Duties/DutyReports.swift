@@ -9,7 +9,7 @@ import Telemetry
 package final class DutyReports: Sendable {
     package let sweep: SweepCounters
     package let slotMoves: SlotMoveCounters
-    package let audit: AuditCounters
+    package let recount: RecountCounters
     package let repair: RepairGauges
     private let deletionBacklog: Gauge
     private let deletionBacklogs = Mutex<[GroupID: UInt64]>([:])
@@ -18,7 +18,7 @@ package final class DutyReports: Sendable {
     init(_ registry: MetricsRegistry) {
         self.sweep = SweepCounters(registry)
         self.slotMoves = SlotMoveCounters(registry)
-        self.audit = AuditCounters(registry)
+        self.recount = RecountCounters(registry)
         self.repair = RepairGauges(registry)
         self.deletionBacklog = registry.gauge(
             "holdfast_deletion_pending_bytes",
@@ -40,10 +40,10 @@ package final class DutyReports: Sendable {
         }
     }
 
-    func audited(_ result: AuditResult) {
-        self.audit.audits.add()
-        self.audit.corrected.add(UInt64(result.corrected))
-        self.audit.lost.add(UInt64(result.lost))
+    func recounted(_ result: RecountResult) {
+        self.recount.recounts.add()
+        self.recount.corrected.add(UInt64(result.corrected))
+        self.recount.lost.add(UInt64(result.lost))
     }
 
     /// Updates a group's progress and the gauges. Pass `nil` when the leadership ends.

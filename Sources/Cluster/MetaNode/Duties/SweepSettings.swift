@@ -5,7 +5,7 @@ import Telemetry
 package struct SweepSettings: Sendable, Equatable {
     /// The log time from a chunk's last reference to its deletion, which lets readers finish. A new
     /// reference revives the chunk during the first half. Then it is marked for deletion, and only
-    /// an audit can revive it.
+    /// a recount can revive it.
     package var grace: Duration = .seconds(6 * 3_600)
     /// The grace period while a store's disk is full.
     package var graceWhenFull: Duration = .seconds(15 * 60)
@@ -22,8 +22,8 @@ package struct SweepSettings: Sendable, Equatable {
     package var manifestsPerStep = 8
     /// The log time without a new part after which an upload is aborted.
     package var uploadTimeout: Duration = .seconds(7 * 86_400)
-    /// The time between audits, which read all of a group's manifests. It varies by 25%.
-    package var auditPeriod: Duration = .seconds(6 * 3_600)
+    /// The time between recounts, which read all of a group's manifests. It varies by 25%.
+    package var recountPeriod: Duration = .seconds(6 * 3_600)
     /// The time between checks of a bucket for expired versions. It varies by 25%.
     package var expiryPeriod: Duration = .seconds(3_600)
 

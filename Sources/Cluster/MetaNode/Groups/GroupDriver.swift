@@ -42,7 +42,7 @@ final class GroupDriver {
     /// Whether the log was recovering lost entries at the last check.
     var wasRecovering: Bool
     /// The comparison of this replica with the others.
-    var audit = ReplicaAudit()
+    var agreement = ReplicaAgreement()
     /// Whether the state differs from the majority's. A fenced replica neither leads nor serves
     /// reads.
     var isFenced = false
@@ -81,14 +81,14 @@ final class GroupDriver {
         self.logSizes = opened.logSizes
         self.replica.step(.started)
         if opened.metadata.isStateRejected { self.replica.loseState() }
-        self.beginAudit(digest: opened.position.digest)
+        self.beginComparison(digest: opened.position.digest)
         self.logClock.observe(opened.position.time, at: environment.now)
     }
 
     /// Restarts the comparison with other replicas after a restore or a snapshot.
-    func beginAudit(digest: UInt64) {
+    func beginComparison(digest: UInt64) {
         let chain = self.replica.chain(at: self.applied)
-        self.audit.begin(
+        self.agreement.begin(
             at: self.applied, chain.map { ReplicaDigest(state: digest, log: $0) })
     }
 

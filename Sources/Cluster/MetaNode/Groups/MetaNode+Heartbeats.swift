@@ -153,7 +153,7 @@ extension MetaNode {
     /// The digests of this node's replicas, for peers to compare with theirs.
     private var claims: [StateClaim] {
         self.groupOrder.compactMap { group in
-            self.groups[group]?.audit.digest.map {
+            self.groups[group]?.agreement.digest.map {
                 StateClaim(group: group, applied: $0.applied, digest: $0.digest)
             }
         }

@@ -83,7 +83,9 @@ extension MetaNode {
     @discardableResult
     func handOverIfFenced(_ driver: GroupDriver) -> Bool {
         guard driver.isFenced, driver.replica.role == .leader,
-            let successor = driver.successor(where: { driver.audit.finding(of: $0.node) != .same })
+            let successor = driver.successor(where: {
+                driver.agreement.finding(of: $0.node) != .same
+            })
         else { return false }
         self.post(.transfer(driver.group, to: successor))
         return true
@@ -95,7 +97,7 @@ extension MetaNode {
         {
             let successor = driver.successor {
                 isBetter($0.node) && self.disk.hasFreeSpace($0.node)
-                    && driver.audit.isConsistent($0.node)
+                    && driver.agreement.isConsistent($0.node)
             }
             guard let successor else { return false }
             self.logger.warning(
@@ -129,7 +131,7 @@ extension MetaNode {
             let peer = status.peers.first(where: { $0.node == preferred }),
             peer.state == .replicate, peer.mayTakeOver, self.disk.hasFreeSpace(preferred),
             self.clock.mayLead(preferred),
-            driver.audit.isConsistent(preferred),
+            driver.agreement.isConsistent(preferred),
             peer.match.rawValue + Self.handBackLagEntries >= status.commit.rawValue
         else {
             driver.membership.preferredLeaderFitSince = nil

@@ -34,7 +34,7 @@ final class ReplicaComparison: Sendable {
     func take(_ claims: [StateClaim], from node: NodeID, on meta: isolated MetaNode) {
         for claim in claims {
             guard let driver = meta.groups[claim.group] else { continue }
-            if driver.audit.claimed(claim.digest, at: claim.applied, by: node) {
+            if driver.agreement.claimed(claim.digest, at: claim.applied, by: node) {
                 self.compared(driver, with: node, on: meta)
             }
         }
@@ -44,7 +44,7 @@ final class ReplicaComparison: Sendable {
     func applied(
         _ outcome: AppliedRun.Outcome, _ driver: GroupDriver, on meta: isolated MetaNode
     ) {
-        for node in driver.audit.applied(outcome.digest, at: outcome.index) {
+        for node in driver.agreement.applied(outcome.digest, at: outcome.index) {
             self.compared(driver, with: node, on: meta)
         }
     }
@@ -54,14 +54,14 @@ final class ReplicaComparison: Sendable {
     func logDiffers(
         _ driver: GroupDriver, at index: LogIndex, from peer: NodeID, on meta: isolated MetaNode
     ) {
-        if driver.audit.differs(inLogAt: index, peer) {
+        if driver.agreement.differs(inLogAt: index, peer) {
             self.compared(driver, with: peer, on: meta)
         }
     }
 
     private func compared(_ driver: GroupDriver, with node: NodeID, on meta: isolated MetaNode) {
         let group = driver.group
-        switch driver.audit.finding(of: node) {
+        switch driver.agreement.finding(of: node) {
         case .otherState(let index):
             self.counters.divergences.add()
             self.logger.error(
@@ -81,7 +81,7 @@ final class ReplicaComparison: Sendable {
     }
 
     private func judge(_ driver: GroupDriver, on meta: isolated MetaNode) {
-        switch driver.audit.verdict(among: driver.replica.members.voters) {
+        switch driver.agreement.verdict(among: driver.replica.members.voters) {
         case .consistent: self.unfence(driver, on: meta)
         case .wrongState(let index): self.fence(driver, at: index, on: meta)
         case .wrongLog(let index):
@@ -167,7 +167,7 @@ final class ReplicaComparison: Sendable {
 
     /// Clears the findings and the fence after a snapshot was installed.
     func restart(_ driver: GroupDriver, digest: UInt64, on meta: isolated MetaNode) {
-        driver.beginAudit(digest: digest)
+        driver.beginComparison(digest: digest)
         driver.hasLogDiverged = false
         self.unfence(driver, on: meta)
     }

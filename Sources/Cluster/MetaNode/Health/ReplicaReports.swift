@@ -19,7 +19,7 @@ extension NodeReport.Replica {
         if status.role == .leader {
             self.clockErrorSeconds = driver.logClock.error.components.seconds
         }
-        self.differsFrom = driver.audit.differing.map(\.rawValue)
+        self.differsFrom = driver.agreement.differing.map(\.rawValue)
         self.repairs = repairs.map { NodeReport.Repairs($0) }
         // The count is from the leader's last step, and the layout may have changed since.
         if repairs?.ledger.layout != layout?.version { self.repairs?.isCounting = true }

@@ -15,7 +15,7 @@ final class PinnedViews: Sendable {
     }
 
     private static let readBytes = 1 << 20
-    /// How often a view's lease is checked.
+    /// How often a view's hold is checked.
     private static let checkPeriod = Duration.seconds(2)
 
     private let views = Mutex<[GroupID: Pinned]>([:])
@@ -76,7 +76,7 @@ final class PinnedViews: Sendable {
         self.views.withLock { if $0[group]?.id == id { $0[group] = nil } }
     }
 
-    /// Returns whether the state is still in use, and gives `holder` a valid lease.
+    /// Returns whether the state is still in use, and gives `holder` a valid hold.
     private static func holds(_ holder: UInt64, _ state: GroupState, on meta: MetaNode) async
         -> Bool
     {
@@ -84,8 +84,8 @@ final class PinnedViews: Sendable {
         let now = meta.clock.time
         return await meta.environment.blocking(.metadata) {
             do throws(StoreError) {
-                guard let lease = try CatalogView(state.store).backupLease() else { return false }
-                return lease.holder == holder && now < lease.expires
+                guard let hold = try CatalogView(state.store).backupHold() else { return false }
+                return hold.holder == holder && now < hold.expires
             } catch { return false }
         }
     }

@@ -16,7 +16,7 @@ struct HeldSnapshot: Sendable {
     /// The nodes that may fetch it, and how many fetches each has started.
     var receivers: [NodeID: Int] = [:]
     /// When the snapshot and the log after it are released. Fetches and offers extend it.
-    var leaseEnd: Instant
+    var keptUntil: Instant
 }
 
 /// The snapshots that this node holds, at most one per group. Thread-safe.
@@ -43,31 +43,31 @@ final class SnapshotRegistry: Sendable {
         self.held.withLock { $0.removeValue(forKey: group) }
     }
 
-    /// The end of a lease that is extended now.
-    var nextLeaseEnd: Instant { self.environment.now + self.settings.lease }
+    /// When a snapshot expires if it is used now.
+    var nextExpiry: Instant { self.environment.now + self.settings.lifetime }
 
     /// Records an offer to a node. Returns `false` if the node has used up its fetches: a useless
     /// snapshot must expire before another is created.
     ///
-    /// - Parameter leaseEnd: The extended lease, or `nil` to leave it unchanged.
+    /// - Parameter keptUntil: The new expiry, or `nil` to leave it unchanged.
     func offer(
-        _ id: SnapshotID, of group: GroupID, to node: NodeID, leaseEnd: Instant?
+        _ id: SnapshotID, of group: GroupID, to node: NodeID, keptUntil: Instant?
     ) -> Bool {
         self.held.withLock { held in
             guard let found = held[group], found.id == id,
                 found.receivers[node, default: 0] < SnapshotLimits.fetchesOfOneCopy
             else { return false }
             held[group]?.receivers[node] = found.receivers[node] ?? 0
-            held[group]?.leaseEnd = max(found.leaseEnd, leaseEnd ?? found.leaseEnd)
+            held[group]?.keptUntil = max(found.keptUntil, keptUntil ?? found.keptUntil)
             return true
         }
     }
 
-    /// Removes a snapshot if its lease has expired, or returns when to check again.
+    /// Removes a snapshot if it has expired, or returns when to check again.
     func expire(_ id: SnapshotID, of group: GroupID, at now: Instant) -> Expiry {
         self.held.withLock { held in
             guard let found = held[group], found.id == id else { return .gone }
-            guard found.leaseEnd <= now else { return .later(found.leaseEnd) }
+            guard found.keptUntil <= now else { return .later(found.keptUntil) }
             held[group] = nil
             return .ended
         }
@@ -125,18 +125,18 @@ final class SnapshotRegistry: Sendable {
         }
     }
 
-    /// Returns the snapshot for a fetch and extends its lease. Returns `nil` if it is not held, or
-    /// was not offered to that node.
+    /// Returns the snapshot for a fetch and extends its lifetime. Returns `nil` if it is not held,
+    /// or was not offered to that node.
     private func fetched(
         _ id: SnapshotID, of group: GroupID, by node: NodeID, isBeginning: Bool
     ) -> HeldSnapshot? {
-        let leaseEnd = self.nextLeaseEnd
+        let keptUntil = self.nextExpiry
         return self.held.withLock { held in
             guard let found = held[group], found.id == id, let begun = found.receivers[node] else {
                 return nil
             }
             held[group]?.receivers[node] = begun + (isBeginning ? 1 : 0)
-            held[group]?.leaseEnd = max(found.leaseEnd, leaseEnd)
+            held[group]?.keptUntil = max(found.keptUntil, keptUntil)
             return found
         }
     }

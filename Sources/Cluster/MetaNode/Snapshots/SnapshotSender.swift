@@ -10,7 +10,7 @@ import Wire
 /// The state is checkpointed into `outgoing/` while no entry is applied. The snapshot is offered
 /// after each heartbeat response from a follower that needs it, and the follower fetches it at its
 /// own speed (`SnapshotInstaller`). The leader keeps the snapshot and the log after it until its
-/// lease expires.
+/// lifetime ends.
 final class SnapshotSender: Sendable {
     let registry: SnapshotRegistry
     let views = PinnedViews()
@@ -80,7 +80,7 @@ final class SnapshotSender: Sendable {
     }
 
     /// Returns an offer, or `nil` if the follower must wait for the next snapshot. An offer extends
-    /// the lease, because the follower may be busy with another group's snapshot.
+    /// the lifetime, because the follower may be busy with another group's snapshot.
     private func offer(
         of held: HeldSnapshot, to peer: NodeID, _ driver: GroupDriver, on meta: isolated MetaNode
     ) -> SnapshotOffer? {
@@ -91,7 +91,7 @@ final class SnapshotSender: Sendable {
                 keptAnyway: self.settings.bytesKeptForSlow)
         let isOffered = self.registry.offer(
             held.id, of: driver.group, to: peer,
-            leaseEnd: mayWait ? self.registry.nextLeaseEnd : nil)
+            keptUntil: mayWait ? self.registry.nextExpiry : nil)
         guard isOffered else { return nil }
         self.counters.offered.add()
         return SnapshotOffer(snapshot: held.id, anchor: held.manifest.anchor)
@@ -138,7 +138,7 @@ final class SnapshotSender: Sendable {
             guard !meta.isFenced(group) else { throw .fenced }
             let snapshot = HeldSnapshot(
                 group: group, id: id, manifest: SnapshotManifest(anchor: anchor, files: files),
-                directory: checkpoint.directory, leaseEnd: self.registry.nextLeaseEnd)
+                directory: checkpoint.directory, keptUntil: self.registry.nextExpiry)
             self.hold(snapshot, on: meta)
         } catch {
             self.copied(group, on: meta)
@@ -173,11 +173,11 @@ final class SnapshotSender: Sendable {
             ])
         meta.spawn { meta in
             if let replaced { await self.directories.discard(replaced.directory) }
-            await self.keepUntilLeaseEnds(snapshot, on: meta)
+            await self.keepUntilExpiry(snapshot, on: meta)
         }
     }
 
-    private func keepUntilLeaseEnds(_ snapshot: HeldSnapshot, on meta: isolated MetaNode) async {
+    private func keepUntilExpiry(_ snapshot: HeldSnapshot, on meta: isolated MetaNode) async {
         while true {
             let now = self.environment.now
             switch self.registry.expire(snapshot.id, of: snapshot.group, at: now) {

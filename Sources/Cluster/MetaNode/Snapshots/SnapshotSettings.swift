@@ -9,7 +9,7 @@ package struct SnapshotSettings: Sendable, Equatable {
     /// The size of one request. At most `SnapshotFormat.maxPieceBytes`.
     package var pieceBytes = 1 << 20
     /// How long the leader keeps a snapshot, and the log after it, once no node needs it.
-    package var lease: Duration = .seconds(60)
+    package var lifetime: Duration = .seconds(60)
     /// The pause after a failed fetch.
     package var pause: Duration = .seconds(2)
 

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Instructs nodes to delete marked chunks whose grace period has elapsed, unless a
-/// `BackupLease` is valid.
+/// `BackupHold` is valid.
 @Wire package struct AuthorizeDeletions: Command {
     package static let rules = CommandRules(
         tag: 129, scope: .dataGroups, proposer: .leader, isIdempotent: true)

@@ -103,14 +103,14 @@ extension CatalogView {
         return Page(held.map(\.key), next: page.next)
     }
 
-    /// Returns the last lease, which may have expired.
-    package func backupLease() throws(StoreError) -> BackupLease? {
-        try self.get(Tables.backupLease.key)
+    /// Returns the last hold, which may have expired.
+    package func backupHold() throws(StoreError) -> BackupHold? {
+        try self.get(Tables.backupHold.key)
     }
 
     /// Returns whether a backup forbids the deletion of chunks.
     package func isDeletionSuspended(by clock: GroupClock) throws(StoreError) -> Bool {
-        try self.backupLease().map { !clock.hasEnded($0.lifespan) } ?? false
+        try self.backupHold().map { !clock.hasEnded($0.lifespan) } ?? false
     }
 
     /// Returns the record of the last backup, or `nil` if there has been none.

@@ -27,7 +27,7 @@ import Wire
 /// - *An edge places chunks by a stale layout.* Its commit states the layout version, so the leader
 ///   checks the chunks against the current one (`isUnplaced`).
 /// - *A slot moves.* Its rows move with it, and the new group checks them against its own layout.
-/// - *The chunk is marked for deletion.* Its pending copies are suspended, and resume if an audit
+/// - *The chunk is marked for deletion.* Its pending copies are suspended, and resume if a recount
 ///   restores the chunk.
 /// - *A node is removed, or unreachable for a long time.* It stops being a holder. If it returns,
 ///   its copies are strays, which its store reports to the groups.

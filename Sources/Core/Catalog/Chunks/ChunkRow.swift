@@ -24,7 +24,7 @@ import Wire
     /// The outstanding repair, or `nil` if none is known to be needed.
     package var repair: ChunkRepair?
     /// The log index at which the reference count was last corrected, or zero if it never was.
-    /// Corrections from audits of earlier states are refused.
+    /// Corrections from recounts of earlier states are refused.
     package var corrected: LogIndex = .zero
     /// The fingerprint of the plaintext, if the client supplied its hash. It is cleared when the
     /// chunk is marked for deletion.
@@ -87,7 +87,7 @@ import Wire
     @Tag(1) case referenced(UInt64)
     /// No manifest references the chunk. Ends when it is referenced again or marked for deletion.
     @Tag(2) case unreferenced(Unreferenced)
-    /// No command may reference the chunk. Ends when its deletion is authorized, or when an audit
+    /// No command may reference the chunk. Ends when its deletion is authorized, or when a recount
     /// finds a reference after all.
     @Tag(3) case markedForDeletion(Unreferenced)
     /// These nodes, in ascending order, must delete the chunk and haven't confirmed it yet. The

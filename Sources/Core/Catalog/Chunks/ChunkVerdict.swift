@@ -19,7 +19,7 @@ package enum ChunkVerdict: UInt8, WireMessage {
     case tooEarly = 8
     /// The chunk's row would exceed one of the `CatalogLimits`.
     case limitReached = 9
-    /// The command is based on stale state: the reference count was corrected after the audit or
+    /// The command is based on stale state: the reference count was corrected after the recount or
     /// contradicts it, or a node has received a newer instruction.
     case outdated = 10
     /// A manifest references the chunk, but its deletion was already authorized. Data may be lost.

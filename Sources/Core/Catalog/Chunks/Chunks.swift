@@ -115,7 +115,7 @@ struct Chunks {
     /// Removes a reference. A chunk that loses its last one is queued to be marked for deletion.
     ///
     /// Does nothing if the count is already zero: a wrong count must not crash every replica at the
-    /// same entry, and again on each replay. The reference audit finds and corrects such counts.
+    /// same entry, and again on each replay. The reference recount finds and corrects such counts.
     func release(_ chunk: ChunkReference, in slot: Slot) throws(StoreError) {
         let key = ChunkKey(slot: slot, name: chunk.name)
         guard let before = try self.entry.view.chunk(chunk.name, in: slot), before.references > 0

@@ -2,13 +2,13 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Applies the differences found by a reference audit. Additions commute, so commands applied since
-/// the audit don't matter. Repeating the command has no effect.
+/// Applies the differences found by a reference recount. Additions commute, so commands applied
+/// since the recount don't matter. Repeating the command has no effect.
 @Wire package struct CorrectReferences: Command {
     package static let rules = CommandRules(
         tag: 133, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    /// The log index of the audited state.
+    /// The log index of the recounted state.
     package let asOf: LogIndex
     @Limit(CatalogLimits.chunksPerSweep) package let chunks: [Correction]
 

@@ -129,7 +129,7 @@ package enum CommandTable {
         ChangeShareLink.self,
 
         // Backups.
-        SetBackupLease.self,
+        SetBackupHold.self,
         RecordBackup.self,
 
         // Access keys.

@@ -108,15 +108,15 @@ package final class OpenEntry {
     /// The log time, for stamps and for refusing what has expired. Ask `clock` before deleting.
     var now: Timestamp { self.base.clock.time }
 
-    /// Stores the clock, and cuts the backup lease to its lifetime if log time has gone back.
+    /// Stores the clock, and cuts the backup hold to its lifetime if log time has gone back.
     func setClock(_ clock: GroupClock) throws(StoreError) {
         self.base.clock = clock
         self.put(Tables.clock.key, clock)
-        guard let lease = try self.view.backupLease(), lease.lifespan.start > self.now else {
+        guard let hold = try self.view.backupHold(), hold.lifespan.start > self.now else {
             return
         }
-        let cut = BackupLease(holder: lease.holder, expires: self.now + BackupLease.lifetime)
-        self.put(Tables.backupLease.key, cut)
+        let cut = BackupHold(holder: hold.holder, expires: self.now + BackupHold.lifetime)
+        self.put(Tables.backupHold.key, cut)
     }
 
     /// Performs the commands that have no result yet, stopping if one aborts.

@@ -47,7 +47,7 @@ struct Manifests {
     /// sweep.
     ///
     /// Does nothing if a wrong count has left the manifest missing: that must not crash every
-    /// replica at the same entry. The reference audit finds the chunks whose counts are then too
+    /// replica at the same entry. The reference recount finds the chunks whose counts are then too
     /// high.
     private func delete(_ id: ManifestID, in bucket: BucketName) throws(StoreError) {
         try self.deleteThumbnail(of: id, in: bucket)

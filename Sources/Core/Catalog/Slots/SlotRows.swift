@@ -95,7 +95,7 @@ struct SlotRows {
     }
 
     /// Replaces the old group's log indices in a chunk row, since they are meaningless here. As a
-    /// result, this group's earlier audits can't correct the chunk, and pending copies are
+    /// result, this group's earlier recounts can't correct the chunk, and pending copies are
     /// requested again.
     private func translated(
         _ value: [UInt8], of row: SlotRowName

@@ -8,7 +8,7 @@ package enum RowSchema {
     static let kinds: [RowKind] = [
         // Groups.
         Tables.applied.kind, Tables.configuration.kind, Tables.clock.kind, Tables.masterKeys.kind,
-        Tables.repairLedger.kind, Tables.backupLease.kind, Tables.sessionCount.kind,
+        Tables.repairLedger.kind, Tables.backupHold.kind, Tables.sessionCount.kind,
         Tables.sessions.kind, Tables.sessionsByLastUse.kind, Tables.results.kind, Tables.slots.kind,
         Tables.slotImports.kind, Tables.slotDrops.kind, Tables.ownedSlots.kind,
         Tables.expiries.kind, Tables.cluster.kind, Tables.layout.kind, Tables.groupTable.kind,

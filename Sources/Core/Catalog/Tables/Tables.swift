@@ -9,7 +9,7 @@ enum Tables {
     static let clock = Table<NoKey, GroupClock>(0x0f)
     static let masterKeys = Table<NoKey, MasterKeys>(0x08)
     static let repairLedger = Table<NoKey, RepairLedger>(0x0b)
-    static let backupLease = Table<NoKey, BackupLease>(0x16)
+    static let backupHold = Table<NoKey, BackupHold>(0x16)
 
     static let sessionCount = Table<NoKey, StoredCount>(0x02)
     static let sessions = Table<SessionID, Session>(0x20)

@@ -77,7 +77,7 @@ extension DriveHandle {
         var found = try await self.query(query)
         if case .missing = found {
             // The result is kept even if the client has stopped waiting for it.
-            try await self.access.withoutLease.generateThumbnails(
+            try await self.access.withoutRequest.generateThumbnails(
                 query, on: loop, startingBy: self.deadline())
             found = try await self.query(query)
         }

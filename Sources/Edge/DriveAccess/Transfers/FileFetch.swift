@@ -107,7 +107,7 @@ package final class FileFetch {
 
     private func lookUpPage() async throws {
         // The caller may still hold bytes of the previous page, whose check is replaced below.
-        try await self.drives.objects.metadata.lease?.validate()
+        try await self.drives.objects.metadata.authorization?.validate()
         let deadline = self.loop.now + Self.stepTimeout
         let subject = try await self.subject.current(deadline: deadline)
         let wanted = self.waiting.prefix(ContentsQuery.maxFiles)

@@ -29,9 +29,9 @@ package struct Accounts: Sendable {
     package var origin: RequestOrigin?
     /// The signed-in user who sent the request, for the audit log.
     package var user: UserName?
-    /// The request's lease, which drops a command whose client has disconnected. The leader itself
-    /// checks the permission.
-    package var lease: AccessLease?
+    /// The request's authorization, which drops a command whose client has disconnected. The leader
+    /// itself checks the permission.
+    package var authorization: LiveAuthorization?
 
     package static let passwordBytes = 8...1_024
     /// The lifetime of an invitation.
@@ -61,9 +61,9 @@ package struct Accounts: Sendable {
         case .signedInUser(let secret):
             let outcome = try await self.cluster.submit(
                 command, with: secret, deadline: self.deadline
-            ) { [lease] () throws(ClusterError) in try lease?.requireClient() }
+            ) { [authorization] () throws(ClusterError) in try authorization?.requireClient() }
             if let outcome {
-                self.lease?.noteWrite()
+                self.authorization?.noteWrite()
                 return outcome
             }
         }

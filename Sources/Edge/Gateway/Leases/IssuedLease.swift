@@ -39,7 +39,7 @@ final class IssuedLease: Sendable {
     let response: ReadyResponse
     let content: ReadableContent
     /// The checks that authorized the request.
-    let access: AccessLease
+    let access: LiveAuthorization
     let audit: LeaseDraft.Audit?
     /// The conditions of reuse, or `nil` if the lease serves one request.
     let options: Options?
@@ -57,8 +57,8 @@ final class IssuedLease: Sendable {
         self.response = response
         self.content = content
         // The request's own lease would retain its connection.
-        self.access = AccessLease(on: exchange.loop)
-        self.access.adoptChecks(of: exchange.lease)
+        self.access = LiveAuthorization(on: exchange.loop)
+        self.access.adoptChecks(of: exchange.authorization)
         self.audit = exchange.leaseDraft?.audit
         self.options = options
         self.transfers = Mutex(Transfers(lastActive: self.issued))

@@ -160,7 +160,7 @@ extension LeaseTable {
             return recent?.first ?? now
         }
         let groups = self.allGroups
-        while self.streams.confirmedTime(of: groups).map({ since - $0 > AccessLease.period })
+        while self.streams.confirmedTime(of: groups).map({ since - $0 > LiveAuthorization.period })
             ?? true, loop.now - since < MetadataOutage.timeout
         {
             do { try await loop.sleep(for: .milliseconds(2)) } catch { return }

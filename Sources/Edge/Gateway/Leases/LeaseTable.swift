@@ -100,7 +100,7 @@ package final class LeaseTable: Sendable {
             guard self.state.withLock({ $0.index.isWatched(lease) }) else { return false }
         }
         self.hits.add()
-        exchange.lease.adoptChecks(of: lease.access)
+        exchange.authorization.adoptChecks(of: lease.access)
         lease.audit?(exchange.clientAddress, 1, exchange.loop)
         let reader = ObjectReader(
             head: lease.response.head, content: lease.content, blocks: self.access.blocks,
@@ -236,7 +236,7 @@ package final class LeaseTable: Sendable {
     ) async {
         do {
             for _ in 0..<2 {
-                try await loop.sleep(for: AccessLease.period)
+                try await loop.sleep(for: LiveAuthorization.period)
                 guard self.state.withLock({ $0.index.isWatched(lease) }) else { return }
                 let deadline = loop.now + Self.maxStaleness
                 // A check may otherwise fall back on stale keys.

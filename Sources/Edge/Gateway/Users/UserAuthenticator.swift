@@ -101,7 +101,7 @@ package final class UserAuthenticator: Sendable {
     /// still claim the membership. The client's retry has the current teams.
     func requireTeams(of signedIn: SignedInUser, for exchange: APIExchange) {
         guard !signedIn.user.teams.isEmpty else { return }
-        exchange.lease.require(.afterWait) { deadline in
+        exchange.authorization.require(.afterWait) { deadline in
             let session = signedIn.session
             let current = try await self.session(
                 session.token, in: session.user.slot, deadline: deadline)
@@ -364,7 +364,7 @@ package final class UserAuthenticator: Sendable {
         // Sent even if the client has left, since it can't undo a later change.
         let outcome = try await self.cluster.submit(
             RevokeUserSession(session, of: user), deadline: exchange.deadline)
-        exchange.lease.noteWrite()
+        exchange.authorization.noteWrite()
         self.known.forget(session.sha256)
         return outcome == .sessionRevoked
     }

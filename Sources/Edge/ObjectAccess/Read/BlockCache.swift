@@ -164,9 +164,9 @@ package final class BlockCache: Sendable {
         }
     }
 
-    /// Returns what waiters receive after a failed fetch. A cancellation or a revoked lease says
-    /// nothing about the block, so another reader retries. Any other error goes to all waiters at
-    /// once: if each retried in turn, the last would wait through all the others' timeouts.
+    /// Returns what waiters receive after a failed fetch. A cancellation or a revoked authorization
+    /// says nothing about the block, so another reader retries. Any other error goes to all waiters
+    /// at once: if each retried in turn, the last would wait through all the others' timeouts.
     private static func outcome(of error: any Error) -> Outcome? {
         Task.isCancelled || error as? AccessError == .forbidden ? nil : .failure(error)
     }

@@ -84,7 +84,8 @@ extension ObjectAccess {
             guard parts.sizeBytes == head.size else {
                 throw AccessError.broken("version \(head.version) and its parts differ in size")
             }
-            // The content may outlive the request, so it must not retain the request's lease.
+            // The content may outlive the request, so it must not retain the request's
+            // authorization.
             opened = .chunks(
                 MultipartChunks(
                     head.manifest, parts, in: bucket, key: open.key, startingAt: 0,

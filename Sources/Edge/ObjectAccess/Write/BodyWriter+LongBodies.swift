@@ -61,7 +61,7 @@ extension BodyWriter {
         self.counters.longBodiesAbandoned.add()
         _ = loop.spawn {
             do {
-                // Without the lease, which may be why the body failed.
+                // Without the authorization, which may be why the body failed.
                 _ = try await Metadata(cluster: self.cluster).submit(
                     AbortUpload(upload: upload.name), deadline: self.callDeadline)
             } catch {}

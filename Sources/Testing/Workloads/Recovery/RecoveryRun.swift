@@ -99,7 +99,7 @@ package final class RecoveryRun: @unchecked Sendable {
         }
         await self.check { try await devices.verify() }
         await self.check { try await drive.verifyBackups() }
-        self.violations += try await StoreAudit(cluster: self.cluster)
+        self.violations += try await StoreChecker(cluster: self.cluster)
             .settle(self.machines, within: Self.sweepSpan * 2).violations
         // The node that was hit must count again.
         for machine in self.minority { machine.crash() }

@@ -8,13 +8,13 @@ import Telemetry
 
 /// Periodically checks the reference counts of a data group's chunks against its manifests.
 ///
-/// An audit reads one snapshot, at a bounded rate and in constant memory. It compares checksums
+/// A recount reads one snapshot, at a bounded rate and in constant memory. It compares checksums
 /// over partitions of the chunks, and recounts a partition that differs. Corrections are proposed
 /// as deltas, which stay valid if the state has changed since. A count that falls to zero leads to
 /// the usual deletion after the grace period. A count that rises also revives a chunk that was
 /// wrongly marked for deletion.
-struct Auditor: LeaderDuty {
-    static let name = "audit"
+struct ReferenceRecount: LeaderDuty {
+    static let name = "recount"
     private let lead: LeaderContext
     private var periods: JitteredPeriods
 
@@ -23,9 +23,9 @@ struct Auditor: LeaderDuty {
     private static let stepPause: Duration = .milliseconds(100)
     /// The number of chunks recounted at once, which takes a few megabytes.
     private static let chunksPerTally = 65_536
-    /// The maximum number of corrections per audit. The next audit finds the rest.
-    private static let correctionsPerAudit = CatalogLimits.chunksPerSweep
-    /// An audit that would lower more counts than this is probably wrong itself, so it logs an
+    /// The maximum number of corrections per recount. The next recount finds the rest.
+    private static let correctionsPerRecount = CatalogLimits.chunksPerSweep
+    /// A recount that would lower more counts than this is probably wrong itself, so it logs an
     /// error and lowers none.
     private static let maxLowered = 256
 
@@ -34,20 +34,20 @@ struct Auditor: LeaderDuty {
         self.periods = JitteredPeriods(lead.environment)
     }
 
-    private enum AuditError: Error {
+    private enum RecountError: Error {
         /// The leadership ended or the node is stopping.
         case over
         case store(StoreError)
     }
 
     mutating func defaultPause() -> Duration {
-        self.periods.next(of: self.lead.settings.sweep.auditPeriod)
+        self.periods.next(of: self.lead.settings.sweep.recountPeriod)
     }
 
     mutating func step() async throws(StoreError) -> Duration? {
-        do throws(AuditError) {
+        do throws(RecountError) {
             if let state = self.lead.state {
-                self.lead.reports.audited(try await self.audit(state))
+                self.lead.reports.recounted(try await self.recount(state))
             }
         } catch {
             if case .store(let failure) = error { throw failure }
@@ -55,7 +55,7 @@ struct Auditor: LeaderDuty {
         return nil
     }
 
-    private func audit(_ state: GroupState) async throws(AuditError) -> AuditResult {
+    private func recount(_ state: GroupState) async throws(RecountError) -> RecountResult {
         let view = CatalogView(state.store.snapshot())
         let asOf: LogIndex
         do throws(StoreError) {
@@ -64,13 +64,13 @@ struct Auditor: LeaderDuty {
             }
         } catch { throw .store(error) }
         let sums = try await self.scan(view, ReferenceSums())
-        var result = AuditResult(
+        var result = RecountResult(
             asOf: asOf, chunks: sums.chunks, references: sums.references)
         var corrections: [CorrectReferences.Correction] = []
-        for part in sums.differing where corrections.count < Self.correctionsPerAudit {
+        for part in sums.differing where corrections.count < Self.correctionsPerRecount {
             corrections += try await self.differences(in: part, of: view)
         }
-        corrections = Array(corrections.prefix(Self.correctionsPerAudit))
+        corrections = Array(corrections.prefix(Self.correctionsPerRecount))
         guard !corrections.isEmpty else { return result }
         let verdicts = await self.correct(corrections, asOf: asOf)
         result.corrected = verdicts.count { $0 == .done }
@@ -81,7 +81,7 @@ struct Auditor: LeaderDuty {
     /// Recounts a partition's chunks, narrowing it until the tally fits in memory.
     private func differences(
         in part: ReferencePart, of view: CatalogView
-    ) async throws(AuditError) -> [CorrectReferences.Correction] {
+    ) async throws(RecountError) -> [CorrectReferences.Correction] {
         var part = part
         while true {
             let tally = try await self.scan(
@@ -93,7 +93,7 @@ struct Auditor: LeaderDuty {
 
     private func scan<Count: ReferenceCounting & Sendable>(
         _ view: CatalogView, _ count: Count
-    ) async throws(AuditError) -> Count {
+    ) async throws(RecountError) -> Count {
         var scan = ReferenceScan()
         var count = count
         while !scan.isFinished {
@@ -119,14 +119,14 @@ struct Auditor: LeaderDuty {
     ) async -> [ChunkVerdict] {
         let lowered = corrections.count { $0.delta < 0 }
         self.lead.logger.error(
-            "audit found wrong reference counts",
+            "recount found wrong reference counts",
             [
                 "group": "\(self.lead.group)", "chunks": "\(corrections.count)",
                 "lowered": "\(lowered)", "first": "\(corrections[0].key)",
             ])
         let isPlausible = lowered <= Self.maxLowered
         let accepted = isPlausible ? corrections : corrections.filter { $0.delta > 0 }
-        self.lead.reports.audit.skipped.add(UInt64(corrections.count - accepted.count))
+        self.lead.reports.recount.skipped.add(UInt64(corrections.count - accepted.count))
         guard !accepted.isEmpty else { return [] }
         let correct = CorrectReferences(asOf: asOf, chunks: accepted)
         let results = await self.lead.propose([AnyCommand(correct)])
@@ -145,9 +145,9 @@ struct Auditor: LeaderDuty {
     }
 }
 
-/// The result of a group's last complete audit.
-@Memberwise package struct AuditResult: Equatable, Sendable {
-    /// The applied index of the audited state.
+/// The result of a group's last complete recount.
+@Memberwise package struct RecountResult: Equatable, Sendable {
+    /// The applied index of the recounted state.
     package let asOf: LogIndex
     package let chunks: UInt64
     package let references: UInt64
@@ -157,24 +157,24 @@ struct Auditor: LeaderDuty {
     package var lost = 0
 }
 
-/// The metrics of the reference count audit.
-package struct AuditCounters: Sendable {
-    package let audits: Counter
+/// The metrics of the reference recount.
+package struct RecountCounters: Sendable {
+    package let recounts: Counter
     package let corrected: Counter
     package let skipped: Counter
     package let lost: Counter
 
     package init(_ registry: MetricsRegistry) {
-        self.audits = registry.counter(
-            "holdfast_audits_total", help: "Reference count audits completed by this node.")
+        self.recounts = registry.counter(
+            "holdfast_recounts_total", help: "Reference recounts completed by this node.")
         self.corrected = registry.counter(
-            "holdfast_audit_chunks_corrected_total",
-            help: "Chunks whose reference count an audit corrected.")
+            "holdfast_recount_chunks_corrected_total",
+            help: "Chunks whose reference count a recount corrected.")
         self.skipped = registry.counter(
-            "holdfast_audit_corrections_skipped_total",
-            help: "Corrections skipped because an audit would have lowered too many counts.")
+            "holdfast_recount_corrections_skipped_total",
+            help: "Corrections skipped because a recount would have lowered too many counts.")
         self.lost = registry.counter(
-            "holdfast_audit_chunks_lost_total",
+            "holdfast_recount_chunks_lost_total",
             help: "Referenced chunks whose deletion had been authorized. Must be 0.")
     }
 }

@@ -5,10 +5,10 @@ import Wire
 /// A group's record of the process that is creating or pruning backups.
 ///
 /// Until it expires, a data group authorizes no deletions, so the chunks of the backup's rows stay
-/// readable. In group 0 it keeps other such processes out. The row outlives the lease, so that its
+/// readable. In group 0 it keeps other such processes out. The row outlives the hold, so that its
 /// holder can still renew it if nobody else has held it since.
-@Wire package struct BackupLease: WireMessage, Equatable {
-    /// How long a lease lasts unless it is renewed.
+@Wire package struct BackupHold: WireMessage, Equatable {
+    /// How long a hold lasts unless it is renewed.
     package static let lifetime = Duration.seconds(60)
 
     /// A random number that the process has chosen.
@@ -18,16 +18,16 @@ import Wire
     var lifespan: Lifespan { Lifespan(until: self.expires, for: Self.lifetime) }
 }
 
-/// Acquires, renews or releases a group's `BackupLease`.
-@Wire package struct SetBackupLease: Command {
+/// Acquires, renews or releases a group's `BackupHold`.
+@Wire package struct SetBackupHold: Command {
     package static let rules = CommandRules(
         tag: 166, scope: .anyGroup, proposer: .metaNode, isIdempotent: true)
 
     /// Raw values never change.
     package enum Action: UInt8, WireMessage {
-        /// Refused while another holder's lease is valid.
+        /// Refused while another process's hold is valid.
         case acquire = 1
-        /// Refused if another holder has acquired the lease since.
+        /// Refused if another process has acquired the hold since.
         case renew = 2
         case release = 3
     }
@@ -36,19 +36,19 @@ import Wire
     package let holder: UInt64
 
     package enum Outcome: UInt8, CommandOutcome {
-        case backupLeaseSet = 166
-        case backupLeaseTaken = 167
+        case backupHoldSet = 166
+        case backupHoldTaken = 167
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let before = try entry.view.backupLease()
+        let before = try entry.view.backupHold()
         let isFree = before.map { entry.clock.hasEnded($0.lifespan) } ?? true
         guard before?.holder == self.holder || (self.action == .acquire && isFree) else {
-            return .backupLeaseTaken
+            return .backupHoldTaken
         }
         let expires =
-            self.action == .release ? Timestamp(milliseconds: 0) : entry.now + BackupLease.lifetime
-        entry.put(Tables.backupLease.key, BackupLease(holder: self.holder, expires: expires))
-        return .backupLeaseSet
+            self.action == .release ? Timestamp(milliseconds: 0) : entry.now + BackupHold.lifetime
+        entry.put(Tables.backupHold.key, BackupHold(holder: self.holder, expires: expires))
+        return .backupHoldSet
     }
 }

@@ -7,8 +7,8 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// Snapshot leases. The third of three nodes was down and needs a snapshot of each group.
-struct SnapshotLeaseTests {
+/// The expiry of snapshots. The third of three nodes was down and needs a snapshot of each group.
+struct SnapshotExpiryTests {
     private static let group = GroupID(1)
 
     private static func makeWorld(bytesPerSecond: Int) throws -> MetaWorld {
@@ -17,7 +17,7 @@ struct SnapshotLeaseTests {
             log.entriesKeptForSlow = 8
             log.snapshots.pieceBytes = 1 << 10
             log.snapshots.bytesPerSecond = bytesPerSecond
-            log.snapshots.lease = .seconds(1)
+            log.snapshots.lifetime = .seconds(1)
         }
     }
 

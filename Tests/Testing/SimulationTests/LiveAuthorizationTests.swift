@@ -5,20 +5,21 @@ import SimulatedRuntime
 import Synchronization
 import Testing
 
-@Suite struct AccessLeaseTests {
+@Suite struct LiveAuthorizationTests {
     /// A credential that counts its checks. If `isValid` is `nil`, the metadata is unavailable.
     private final class Credential: Sendable {
         let state = Mutex<(isValid: Bool?, checks: Int)>((true, 0))
     }
 
     private func run(
-        _ test: @escaping @Sendable (AccessLease, Credential, any EventLoop) async throws -> Void
+        _ test:
+            @escaping @Sendable (LiveAuthorization, Credential, any EventLoop) async throws -> Void
     ) {
         let simulator = Simulator(seed: 1)
         let loop = simulator.makeNode("edge", host: "10.0.0.1").environment.simulatedLoops[0]
         simulator.spawn("request", on: loop) {
-            let (lease, credential) = (AccessLease(on: loop), Credential())
-            lease.require(.credential) { deadline in
+            let (authorization, credential) = (LiveAuthorization(on: loop), Credential())
+            authorization.require(.credential) { deadline in
                 let isValid = credential.state.withLock { state in
                     state.checks += 1
                     return state.isValid
@@ -27,18 +28,18 @@ import Testing
                 try await loop.sleep(for: deadline - loop.now)
                 throw AccessError.unavailable("no leader")
             }
-            do { try await test(lease, credential, loop) } catch { Issue.record(error) }
+            do { try await test(authorization, credential, loop) } catch { Issue.record(error) }
         }
         #expect(simulator.run(for: .seconds(600)).ending == .finished)
         simulator.discard()
     }
 
     @Test func `a short request is not checked again, and a long one twice a second`() {
-        self.run { lease, credential, loop in
+        self.run { authorization, credential, loop in
             var checks: [Int] = []
             for _ in 1...6 {
                 try await loop.sleep(for: .milliseconds(260))
-                try await lease.validate()
+                try await authorization.validate()
                 checks.append(credential.state.withLock { $0.checks })
             }
             #expect(checks == [0, 1, 1, 2, 2, 3])
@@ -46,21 +47,21 @@ import Testing
     }
 
     @Test func `a revoked request stays revoked when access is granted again`() {
-        self.run { lease, credential, loop in
+        self.run { authorization, credential, loop in
             for isValid in [false, true] {
                 credential.state.withLock { $0.isValid = isValid }
-                try await loop.sleep(for: AccessLease.period)
-                await #expect(throws: AccessError.forbidden) { try await lease.validate() }
+                try await loop.sleep(for: LiveAuthorization.period)
+                await #expect(throws: AccessError.forbidden) { try await authorization.validate() }
             }
         }
     }
 
     @Test func `a transfer on a partitioned edge stops within five seconds`() {
-        self.run { lease, credential, loop in
+        self.run { authorization, credential, loop in
             credential.state.withLock { $0.isValid = nil }
             let began = loop.now
             var lastMoved = began
-            while (try? await lease.validate()) != nil {
+            while (try? await authorization.validate()) != nil {
                 lastMoved = loop.now
                 try await loop.sleep(for: .milliseconds(50))
             }

@@ -12,8 +12,8 @@ import Wire
 
 /// Compares the stores' contents with the metadata. In a quiescent cluster, every referenced chunk
 /// is on its homes and has the right reference count, and no other chunk is stored.
-package struct StoreAudit: Sendable {
-    /// The result of one audit.
+package struct StoreChecker: Sendable {
+    /// The result of one check.
     package struct Findings: Sendable {
         /// Problems that must never occur: chunks without a row, wrong counts, and missing copies.
         package var violations: [String] = []
@@ -47,7 +47,7 @@ package struct StoreAudit: Sendable {
     /// Compares the reference counts with the manifests, in one running replica of each group.
     ///
     /// They must agree after every entry. Checking only at the end would miss most wrong counts,
-    /// since their objects are overwritten or the cluster's own audit corrects them. Call it
+    /// since their objects are overwritten or the cluster's own recount corrects them. Call it
     /// between calls of `Simulator.run`.
     func miscounts() throws -> [String] {
         try NewCluster.groups().flatMap { group -> [String] in
@@ -64,7 +64,7 @@ package struct StoreAudit: Sendable {
         }
     }
 
-    /// Repeats the audit until it is clean or the limit passes, and returns the last findings.
+    /// Repeats the check until it is clean or the limit passes, and returns the last findings.
     ///
     /// - Throws: `CancellationError` if the task is cancelled.
     package func settle(

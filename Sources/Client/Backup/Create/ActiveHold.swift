@@ -3,55 +3,55 @@ import ClusterClient
 import IORuntime
 import Primitives
 
-/// This process's `BackupLease` in every group, which it renews in the background.
+/// This process's `BackupHold` in every group, which it renews in the background.
 ///
-/// Safety doesn't depend on the clock. If the lease lapses, a chunk may be deleted, and the backup
-/// fails to copy it. If another process has held it meanwhile, `confirm` fails.
-struct HeldLease: Sendable {
-    private static let renewalPeriod = BackupLease.lifetime / 6
+/// Safety doesn't depend on the clock. If the hold lapses, a chunk may be deleted, and the backup
+/// fails to copy it. If another process has taken it meanwhile, `confirm` fails.
+struct ActiveHold: Sendable {
+    private static let renewalPeriod = BackupHold.lifetime / 6
     static let callTimeout = Duration.seconds(20)
 
     let holder: UInt64
     private let cluster: ClusterClient
     private let environment: any Environment
 
-    /// Runs `body` while holding the lease.
+    /// Runs `body` under the hold.
     ///
     /// - Throws: `BackupError.busy` if another process holds it, or `.cluster` if a group doesn't
     ///   respond.
     static func holding<Value>(
         in cluster: ClusterClient, _ environment: any Environment,
-        _ body: (HeldLease) async throws(BackupError) -> Value
+        _ body: (ActiveHold) async throws(BackupError) -> Value
     ) async throws(BackupError) -> Value {
         try await BackupError.mapping { () async throws(ClusterError) in
             try await cluster.refreshTables(by: environment.now + Self.callTimeout)
         }
         let holder = environment.randomNumber()
-        let lease = HeldLease(holder: holder, cluster: cluster, environment: environment)
-        guard try await lease.set(.acquire, in: .system) else { throw .busy }
-        let renewal = cluster.loop.spawn { await lease.keepRenewing() }
+        let hold = ActiveHold(holder: holder, cluster: cluster, environment: environment)
+        guard try await hold.set(.acquire, in: .system) else { throw .busy }
+        let renewal = cluster.loop.spawn { await hold.keepRenewing() }
         let result: Result<Value, BackupError>
-        do throws(BackupError) { result = .success(try await body(lease)) } catch {
+        do throws(BackupError) { result = .success(try await body(hold)) } catch {
             result = .failure(error)
         }
         renewal.cancel()
         await renewal.finished()
         // What can't be released expires.
-        _ = await lease.setInDataGroups(.release)
+        _ = await hold.setInDataGroups(.release)
         _ = await [GroupID.system].concurrentResults { group throws(BackupError) in
-            try await lease.set(.release, in: group)
+            try await hold.set(.release, in: group)
         }
         return try result.get()
     }
 
-    /// Checks that no other process has held the lease since this one acquired it, and renews it.
+    /// Checks that no other process has taken the hold since this one acquired it, and renews it.
     ///
-    /// - Throws: `BackupError.leaseLost` if one has.
+    /// - Throws: `BackupError.holdLost` if one has.
     func confirm() async throws(BackupError) {
-        guard try await self.set(.renew, in: .system) else { throw .leaseLost }
+        guard try await self.set(.renew, in: .system) else { throw .holdLost }
     }
 
-    /// Suspends the deletion of chunks in every group, until the lease ends.
+    /// Suspends the deletion of chunks in every group, until the hold ends.
     func suspendDeletion() async throws(BackupError) {
         try await self.confirm()
         for result in await self.setInDataGroups(.acquire) {
@@ -63,28 +63,28 @@ struct HeldLease: Sendable {
         while true {
             do { try await self.cluster.loop.sleep(for: Self.renewalPeriod) } catch { return }
             do throws(BackupError) { try await self.confirm() } catch {
-                if error == .leaseLost { return }
+                if error == .holdLost { return }
             }
             _ = await self.setInDataGroups(.renew)
         }
     }
 
     private func setInDataGroups(
-        _ action: SetBackupLease.Action
+        _ action: SetBackupHold.Action
     ) async -> [Result<Bool, BackupError>] {
         await self.cluster.dataGroups.concurrentResults { group throws(BackupError) in
             try await self.set(action, in: group)
         }
     }
 
-    /// Returns `false` if the lease is another holder's.
+    /// Returns `false` if the hold belongs to another process.
     private func set(
-        _ action: SetBackupLease.Action, in group: GroupID
+        _ action: SetBackupHold.Action, in group: GroupID
     ) async throws(BackupError) -> Bool {
         try await BackupError.mapping { () async throws(ClusterError) in
             try await self.cluster.propose(
-                SetBackupLease(action, holder: self.holder), in: group,
-                deadline: self.environment.now + Self.callTimeout) == .success(.backupLeaseSet)
+                SetBackupHold(action, holder: self.holder), in: group,
+                deadline: self.environment.now + Self.callTimeout) == .success(.backupHoldSet)
         }
     }
 }

@@ -23,7 +23,7 @@ import Wire
 /// Only a differing majority of the voters proves this replica wrong. A differing minority is
 /// logged, and detects its own divergence by the same rule. If no majority agrees, every node
 /// concludes that its state cannot be trusted.
-package struct ReplicaAudit: Sendable {
+package struct ReplicaAgreement: Sendable {
     /// The number of recent digests kept.
     package static let digestsRemembered = 4_096
 
@@ -58,7 +58,7 @@ package struct ReplicaAudit: Sendable {
 
     /// Resets the comparison after a restore or a snapshot.
     package mutating func begin(at applied: LogIndex, _ digest: ReplicaDigest?) {
-        self = ReplicaAudit()
+        self = ReplicaAgreement()
         self.last = applied
         self.first = applied
         guard let digest, applied > .zero else { return }

@@ -5,7 +5,7 @@ import Testing
 import Wire
 
 /// The items of a drive as read from its raw rows, and the invariants that must hold among them.
-struct DriveAudit {
+struct DriveChecker {
     private let group: CatalogGroup
     private let drive: BucketName
     private(set) var items: [ItemNumber: Item] = [:]

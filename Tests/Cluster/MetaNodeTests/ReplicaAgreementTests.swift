@@ -2,7 +2,7 @@ import MetaNode
 import Primitives
 import Testing
 
-struct ReplicaAuditTests {
+struct ReplicaAgreementTests {
     private static let voters = (1...5).map { NodeID($0) }
 
     private static func digest(_ index: UInt64, state: UInt64 = 7, log: UInt64 = 9) -> ReplicaDigest
@@ -10,20 +10,20 @@ struct ReplicaAuditTests {
         ReplicaDigest(state: state &* index, log: log &* index)
     }
 
-    private static func audit(through last: UInt64) -> ReplicaAudit {
-        var audit = ReplicaAudit()
-        audit.begin(at: .zero, nil)
+    private static func agreement(through last: UInt64) -> ReplicaAgreement {
+        var agreement = ReplicaAgreement()
+        agreement.begin(at: .zero, nil)
         for index in 1...last {
-            let firstAnswer = audit.applied(Self.digest(index), at: LogIndex(index))
+            let firstAnswer = agreement.applied(Self.digest(index), at: LogIndex(index))
             #expect(firstAnswer == [])
         }
-        return audit
+        return agreement
     }
 
     struct Case: Sendable {
         /// The claims of voters 2 to 5 at index 3; `nil` for none.
         let claims: [ReplicaDigest?]
-        let metadata: ReplicaAudit.Verdict
+        let metadata: ReplicaAgreement.Verdict
         let differing: [NodeID]
     }
 
@@ -60,65 +60,67 @@ struct ReplicaAuditTests {
             differing: [NodeID(2), NodeID(3), NodeID(4)]),
     ])
     func `a majority that differs proves a replica wrong`(example: Case) {
-        var audit = Self.audit(through: 5)
+        var agreement = Self.agreement(through: 5)
         for (place, claim) in example.claims.enumerated() {
             guard let claim else { continue }
-            _ = audit.claimed(claim, at: LogIndex(3), by: Self.voters[place + 1])
+            _ = agreement.claimed(claim, at: LogIndex(3), by: Self.voters[place + 1])
         }
-        #expect(audit.verdict(among: Self.voters) == example.metadata)
-        #expect(audit.differing == example.differing)
+        #expect(agreement.verdict(among: Self.voters) == example.metadata)
+        #expect(agreement.differing == example.differing)
     }
 
     @Test func `a claim about an unapplied entry waits until it is applied`() {
-        var audit = Self.audit(through: 2)
-        let firstAnswer = audit.claimed(Self.digest(4), at: LogIndex(4), by: NodeID(2))
+        var agreement = Self.agreement(through: 2)
+        let firstAnswer = agreement.claimed(Self.digest(4), at: LogIndex(4), by: NodeID(2))
         #expect(!firstAnswer)
-        let secondAnswer = audit.claimed(Self.digest(4, state: 1), at: LogIndex(4), by: NodeID(3))
+        let secondAnswer = agreement.claimed(
+            Self.digest(4, state: 1), at: LogIndex(4), by: NodeID(3))
         #expect(!secondAnswer)
         // A later claim does not replace a waiting one.
-        let thirdAnswer = audit.claimed(Self.digest(5), at: LogIndex(5), by: NodeID(3))
+        let thirdAnswer = agreement.claimed(Self.digest(5), at: LogIndex(5), by: NodeID(3))
         #expect(!thirdAnswer)
-        let fourthAnswer = audit.applied(Self.digest(3), at: LogIndex(3))
+        let fourthAnswer = agreement.applied(Self.digest(3), at: LogIndex(3))
         #expect(fourthAnswer == [])
-        let fifthAnswer = audit.applied(Self.digest(4), at: LogIndex(4))
+        let fifthAnswer = agreement.applied(Self.digest(4), at: LogIndex(4))
         #expect(fifthAnswer == [NodeID(3)])
-        #expect(audit.finding(of: NodeID(2)) == .same)
-        #expect(audit.finding(of: NodeID(3)) == .otherState(at: LogIndex(4)))
+        #expect(agreement.finding(of: NodeID(2)) == .same)
+        #expect(agreement.finding(of: NodeID(3)) == .otherState(at: LogIndex(4)))
     }
 
     @Test func `a difference is reported once, and so is its end`() {
-        var audit = Self.audit(through: 3)
-        let firstAnswer = audit.claimed(Self.same, at: Self.third, by: NodeID(2))
+        var agreement = Self.agreement(through: 3)
+        let firstAnswer = agreement.claimed(Self.same, at: Self.third, by: NodeID(2))
         #expect(!firstAnswer)
-        let secondAnswer = audit.claimed(Self.state, at: Self.third, by: NodeID(2))
+        let secondAnswer = agreement.claimed(Self.state, at: Self.third, by: NodeID(2))
         #expect(secondAnswer)
-        let thirdAnswer = audit.claimed(Self.state, at: Self.third, by: NodeID(2))
+        let thirdAnswer = agreement.claimed(Self.state, at: Self.third, by: NodeID(2))
         #expect(!thirdAnswer)
-        let fourthAnswer = audit.claimed(Self.same, at: Self.third, by: NodeID(2))
+        let fourthAnswer = agreement.claimed(Self.same, at: Self.third, by: NodeID(2))
         #expect(fourthAnswer)
-        #expect(audit.differing == [])
+        #expect(agreement.differing == [])
     }
 
     @Test func `only recent digests of the current state are kept`() {
-        let length = UInt64(ReplicaAudit.digestsRemembered)
-        var audit = Self.audit(through: length + 10)
+        let length = UInt64(ReplicaAgreement.digestsRemembered)
+        var agreement = Self.agreement(through: length + 10)
         let other = ReplicaDigest(state: 1, log: 1)
         for index in [0, 1, 10] as [UInt64] {
-            let firstAnswer = audit.claimed(other, at: LogIndex(index), by: NodeID(2))
+            let firstAnswer = agreement.claimed(other, at: LogIndex(index), by: NodeID(2))
             #expect(!firstAnswer)
         }
-        let secondAnswer = audit.claimed(other, at: LogIndex(11), by: NodeID(2))
+        let secondAnswer = agreement.claimed(other, at: LogIndex(11), by: NodeID(2))
         #expect(secondAnswer)
-        #expect(audit.digest?.applied == LogIndex(length + 10))
+        #expect(agreement.digest?.applied == LogIndex(length + 10))
 
-        audit.begin(at: LogIndex(20_000), Self.digest(20_000))
-        #expect(audit.differing == [])
-        let thirdAnswer = audit.claimed(other, at: LogIndex(19_999), by: NodeID(2))
+        agreement.begin(at: LogIndex(20_000), Self.digest(20_000))
+        #expect(agreement.differing == [])
+        let thirdAnswer = agreement.claimed(other, at: LogIndex(19_999), by: NodeID(2))
         #expect(!thirdAnswer)
-        let fourthAnswer = audit.claimed(Self.digest(20_000), at: LogIndex(20_000), by: NodeID(2))
+        let fourthAnswer = agreement.claimed(
+            Self.digest(20_000), at: LogIndex(20_000), by: NodeID(2))
         #expect(!fourthAnswer)
-        #expect(audit.finding(of: NodeID(2)) == .same)
-        let fifthAnswer = audit.claimed(other, at: LogIndex(20_000), by: NodeID(3))
+        #expect(agreement.finding(of: NodeID(2)) == .same)
+        let fifthAnswer = agreement.claimed(other, at: LogIndex(20_000), by: NodeID(3))
         #expect(fifthAnswer)
     }
 }

@@ -8,10 +8,10 @@ import Synchronization
 /// Code that authenticates or authorizes a request registers its check with `require`. Bodies in
 /// both directions call `validate` as they flow. The response, and every attempt to send a command,
 /// first call `confirm`. A request that finishes within `period` runs no check a second time.
-package final class AccessLease: Sendable {
+package final class LiveAuthorization: Sendable {
     /// Returns whether access is still granted. Throws if that is unknown at the deadline.
     ///
-    /// A check must not capture anything that holds the lease, or neither is ever freed.
+    /// A check must not capture anything that holds the authorization, or neither is ever freed.
     package typealias Check = @Sendable (_ deadline: Instant) async throws -> Bool
 
     /// What a check covers. A request has at most one check of each kind.
@@ -29,7 +29,7 @@ package final class AccessLease: Sendable {
         var readPermission: Check?
         var writePermission: Check?
         var afterWait: Check?
-        var gracePeriod = AccessLease.defaultGracePeriod
+        var gracePeriod = LiveAuthorization.defaultGracePeriod
         var confirmed: Instant
         var nextCheck: Instant
         var nextConfirmation: Instant
@@ -69,8 +69,9 @@ package final class AccessLease: Sendable {
     /// Registers a check that has just passed. It replaces an earlier one of the same kind.
     ///
     /// - Parameter hasGracePeriod: Whether the check itself falls back on stale values while
-    ///   metadata is unavailable. The lease then adds no grace period of its own, and doesn't
-    ///   count the time until now as a wait. Such a check needs an `.afterWait` check beside it.
+    ///   metadata is unavailable. The authorization then adds no grace period of its own, and
+    ///   doesn't count the time until now as a wait. Such a check needs an `.afterWait` check
+    ///   beside it.
     package func require(
         _ requirement: Requirement, hasGracePeriod: Bool = false, _ check: @escaping Check
     ) {
@@ -88,7 +89,7 @@ package final class AccessLease: Sendable {
     }
 
     /// Takes over the checks of another request with the same credentials, which have just passed.
-    package func adoptChecks(of other: AccessLease) {
+    package func adoptChecks(of other: LiveAuthorization) {
         let known = other.state.withLock { $0 }
         self.state.withLock { state in
             state.credential = known.credential

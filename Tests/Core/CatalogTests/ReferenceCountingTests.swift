@@ -2,7 +2,7 @@ import Catalog
 import Primitives
 import Testing
 
-@Suite struct ReferenceAuditTests {
+@Suite struct ReferenceCountingTests {
     /// Returns a group with chunks that are shared between objects, repeated within one, and
     /// unreferenced.
     private static func group() throws -> CatalogGroup {
@@ -24,7 +24,7 @@ import Testing
     }
 
     @Test func `correct counts produce matching sums`() throws {
-        let sums = try Self.group().audit(ReferenceSums())
+        let sums = try Self.group().recount(ReferenceSums())
         #expect(sums.differing == [])
         #expect(sums.chunks == 80)
         #expect(sums.references == 3 * 39)
@@ -41,23 +41,23 @@ import Testing
         for miscount in miscounts {
             try self.miscount(miscount.counter, by: miscount.delta, in: group)
         }
-        let parts = try group.audit(ReferenceSums()).differing
+        let parts = try group.recount(ReferenceSums()).differing
         #expect(!parts.isEmpty)
         var corrections: [CorrectReferences.Correction] = []
         for part in parts {
-            corrections += try group.audit(ReferenceTally(part, limit: 100)).corrections
+            corrections += try group.recount(ReferenceTally(part, limit: 100)).corrections
         }
         #expect(
             Set(corrections.map { "\($0.key) \($0.delta)" })
                 == Set(miscounts.map { "\(chunkKey($0.counter)) \(-$0.delta)" }))
         try group.apply(operation: CorrectReferences(asOf: group.index, chunks: corrections))
-        #expect(try group.audit(ReferenceSums()).differing == [])
+        #expect(try group.recount(ReferenceSums()).differing == [])
     }
 
     @Test func `a part with too many chunks is counted in narrower parts`() throws {
         let group = try Self.group()
         let whole = ReferencePart(bits: 1, value: 0)
-        let tally = try group.audit(ReferenceTally(whole, limit: 5))
+        let tally = try group.recount(ReferenceTally(whole, limit: 5))
         #expect(tally.isOverfull)
         #expect(tally.corrections == [])
         #expect(whole.narrowed == ReferencePart(bits: 5, value: 0))
@@ -70,9 +70,9 @@ import Testing
         }
         for value in 0..<16 as Range<UInt32> {
             let part = ReferencePart(bits: 5, value: value)
-            narrow += try group.audit(ReferenceTally(part, limit: 100)).corrections.map(\.key)
+            narrow += try group.recount(ReferenceTally(part, limit: 100)).corrections.map(\.key)
         }
-        let wide = try group.audit(ReferenceTally(whole, limit: 1_000)).corrections.map(\.key)
+        let wide = try group.recount(ReferenceTally(whole, limit: 1_000)).corrections.map(\.key)
         #expect(narrow.sorted() == wide)
         #expect(!wide.isEmpty && wide.count < 40)
     }
@@ -81,11 +81,11 @@ import Testing
         let group = try Self.group()
         try self.miscount(1, by: 2, in: group)
         let asOf = group.index
-        let parts = try group.audit(ReferenceSums()).differing
-        let tally = try group.audit(ReferenceTally(unwrap(parts.first), limit: 100))
+        let parts = try group.recount(ReferenceSums()).differing
+        let tally = try group.recount(ReferenceTally(unwrap(parts.first), limit: 100))
         try group.send(delete("3"))
         try group.send(put("later", chunks: [chunk(1)]))
         try group.apply(operation: CorrectReferences(asOf: asOf, chunks: tally.corrections))
-        #expect(try group.audit(ReferenceSums()).differing == [])
+        #expect(try group.recount(ReferenceSums()).differing == [])
     }
 }
